@@ -17,7 +17,16 @@ for (const old of readdirSync(folder)) if (/\.cjs\b/.test(old)) rmSync(join(fold
 /** @type {import('esbuild').BuildOptions} */
 const withNode = {
   // These packages contain native code or are rarely loaded.
-  external: ['level', 'msgpackr', '@grpc/proto-loader', '@grpc/reflection', 'grpc-health-check'],
+  external: [
+    'level',
+    'msgpackr',
+    '@grpc/proto-loader',
+    '@grpc/reflection',
+    'grpc-health-check',
+    'csv-parse',
+    '@streamparser/json',
+    '@redis/client',
+  ],
 };
 await bundle('node-process/main', 'node-process', withNode, importedAtOnce);
 await bundle('node-command', 'node-command', withNode, importedAtOnce);

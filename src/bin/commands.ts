@@ -44,13 +44,17 @@ export const COMMANDS: readonly ListedCommand[] = [
       () => import('./commands/bulk/backup.js'),
     ],
     ['restore [options] <folder>', 'create a new cluster from a backup', () => import('./commands/bulk/restore.js')],
-    ['import [options] <file>', 'load keys and values from an NDJSON file', () => import('./commands/bulk/import.js')],
+    [
+      'import [options] <file>',
+      'load keys and values from JSON, CSV or etcd',
+      () => import('./commands/bulk/import.js'),
+    ],
     [
       'export [options] <file>',
       'save all keys and values to an NDJSON file',
       () => import('./commands/bulk/export.js'),
     ],
-    ['copy [options]', 'copy live data to another cluster or Cassandra', () => import('./commands/bulk/copy.js')],
+    ['copy [options]', 'copy live data to another store, or from Redis', () => import('./commands/bulk/copy.js')],
   ]),
   ...group('Serve clients:', [
     ['gateway [options]', 'run the caching HTTP gateway', () => import('./commands/gateway.js')],

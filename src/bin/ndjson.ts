@@ -1,7 +1,6 @@
 /** Reads and writes newline-delimited JSON (NDJSON) for import, export and history files. */
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
-import { keyProblem } from '../core/limits.js';
-import { parseJson, fromJson, toJson, type Json } from '../core/json-value.js';
+import { toJson } from '../core/json-value.js';
 
 export interface Line {
   /** Line number, starting at 1. */
@@ -13,7 +12,7 @@ export interface Line {
 }
 
 /** Maximum size of an input line: twice the length of the largest value as JSON, to allow for multi-byte characters. */
-const LINE_BYTES_MAX = 64 * 1024 * 1024;
+export const LINE_BYTES_MAX = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /**
@@ -62,25 +61,16 @@ function tooLong(number: number): FulcrumError {
 export interface Pair {
   readonly key: string;
   readonly value: unknown;
-}
-
-/** Parses a `{"key": …, "value": …}` line. Throws INVALID_ARGUMENT if it is malformed. */
-export function parseLine(line: string): Pair {
-  const document = parseJson(line);
-  if (typeof document !== 'object' || document === null || Array.isArray(document)) {
-    throw invalidArgument('the line is not an object {"key": …, "value": …}');
-  }
-  const { key, value } = document as { readonly key?: Json; readonly value?: Json };
-  const problem = keyProblem(key);
-  if (problem !== undefined) throw invalidArgument(problem);
-  if (value === undefined) throw invalidArgument('the line has no "value"');
-  return { key: key as string, value: fromJson(value) };
+  /** Expiry time in milliseconds since 1970. */
+  readonly expiresAtMs?: number | undefined;
+  /** Time to live, counted from the write. Only import files have it. */
+  readonly ttlMs?: number | undefined;
 }
 
 /** Formats a pair as an NDJSON line. Throws INVALID_ARGUMENT, naming the key, if the value is too large. */
-export function formatLine({ key, value }: Pair): string {
+export function formatLine({ key, value, expiresAtMs, ttlMs }: Pair): string {
   try {
-    return `${JSON.stringify({ key, value: toJson(value) })}\n`;
+    return `${JSON.stringify({ key, value: toJson(value), expiresAtMs, ttlMs })}\n`;
   } catch (cause) {
     throw invalidArgument(`${JSON.stringify(key)} cannot be written as a line. ${(cause as Error).message}`, cause);
   }

@@ -10,7 +10,7 @@
 /* oxlint-disable no-restricted-globals -- Dates are data here; this file never reads the clock. */
 import { type FulcrumError, invalidArgument } from './errors.js';
 import { errorFields, withErrorFields } from './error-fields.js';
-import { BIGINT_BITS_MAX, NESTING_MAX } from './defaults.js';
+import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from './defaults.js';
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
@@ -162,10 +162,23 @@ function bytesOf(mark: Mark, content: Json | undefined): Uint8Array<ArrayBuffer>
   return new Uint8Array(bytes!);
 }
 
+/** An ISO 8601 calendar date in the extended format, optionally with a time and a UTC offset. */
+const ISO_DATE =
+  /^((?:\d{4}|[+-]\d{6})(?:-(?:0[1-9]|1[0-2])(?:-(\d\d))?)?)(?:T(\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?)(?:(Z)|([+-]\d\d)(?::?(\d\d))?)?)?$/;
+
+/** `new Date` alone would guess at 04/03/2024, turn 30 February into March, and use the machine's time zone. */
 function dateOf(iso: string): Date {
-  const date = new Date(iso);
-  if (Number.isNaN(date.getTime())) throw malformed('$date', 'a date');
-  return date;
+  const invalid = (): FulcrumError => malformed('$date', 'an ISO 8601 date such as 2024-03-04 or 2024-03-04T15:30:00Z');
+  const [, date, day, time, utc, hours, minutes = '00'] = ISO_DATE.exec(iso) ?? [];
+  if (date === undefined || date.startsWith('-000000') || (time !== undefined && day === undefined)) throw invalid();
+  if (time !== undefined && utc === undefined && hours === undefined)
+    throw malformed('$date', 'a time zone after the time, such as Z or +01:00');
+  const parsed = new Date(
+    time === undefined ? date : `${date}T${time.replace(',', '.')}${utc ?? `${hours}:${minutes}`}`,
+  );
+  const isRealDay = day === undefined || new Date(date).getUTCDate() === Number(day);
+  if (Number.isNaN(parsed.getTime()) || !isRealDay) throw invalid();
+  return parsed;
 }
 
 /** Digits of the largest storable bigint. Checked before parsing, which is slow for very long numbers. */
@@ -262,6 +275,7 @@ function refusal(problem: string): FulcrumError {
  * overflows like 1e999. The INVALID_ARGUMENT message is a fragment for the caller to embed.
  */
 export function parseJson(text: string): Json {
+  checkStructure(text);
   let json: Json;
   try {
     json = JSON.parse(text) as Json;
@@ -273,6 +287,39 @@ export function parseJson(text: string): Json {
   const advice = /^-?\d+$/.test(changed) ? `{"$bigint": "${shorten(changed)}"}, or as text` : 'as text';
   const problem = `the number ${shorten(changed)} would come back as ${Number(changed)}: send it as ${advice}`;
   throw invalidArgument(problem);
+}
+
+/** Maximum depth of JSON text. A tag such as "$map" takes up to three levels for one level of the value. */
+export const JSON_NESTING_MAX = 4 * NESTING_MAX;
+/** Maximum number of arrays, objects and commas. A stored byte takes at most three of them. */
+const JSON_PARTS_MAX = 4 * VALUE_BYTES_MAX;
+
+/** Refuses text that no storable value has, before JSON.parse spends seconds and gigabytes on it. */
+function checkStructure(text: string): void {
+  if (text.length <= JSON_NESTING_MAX) return;
+  let [depth, parts] = [0, 0];
+  for (let at = 0; at < text.length; at += 1) {
+    const character = text[at];
+    if (character === '"') at = endOfString(text, at);
+    else if (character === ']' || character === '}') depth -= 1;
+    else if (character === '[' || character === '{' || character === ',') {
+      if (character !== ',') depth += 1;
+      parts += 1;
+      if (depth > JSON_NESTING_MAX) throw invalidArgument(`a value may be nested at most ${NESTING_MAX} deep`);
+      if (parts > JSON_PARTS_MAX)
+        throw invalidArgument(`it has too many elements for a value of ${VALUE_BYTES_MAX} bytes`);
+    }
+  }
+}
+
+/** Returns the index of the quote that closes the string at `start`, or the length of the text. */
+function endOfString(text: string, start: number): number {
+  for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (text[at - 1 - backslashes] === '\\') backslashes += 1;
+    if (backslashes % 2 === 0) return at;
+  }
+  return text.length;
 }
 
 /** A quick test for numbers that might lose precision. Most documents have none. */

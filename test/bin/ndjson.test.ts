@@ -3,11 +3,18 @@ import fc from 'fast-check';
 import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { fromJson, toJson, type Json } from '../../src/core/json-value.js';
-import { formatLine, linesOf, parseLine, type Line } from '../../src/bin/ndjson.js';
+import { parseRecord } from '../../src/bin/importing/etcd.js';
+import { pairOf } from '../../src/bin/importing/pairs.js';
+import { Warnings } from '../../src/bin/importing/records.js';
+import { formatLine, linesOf, type Line, type Pair } from '../../src/bin/ndjson.js';
 import { EXIT, exitCodeOf } from '../../src/bin/terminal/exit-codes.js';
 import { FulcrumError, type ErrorCode } from '../../src/core/errors.js';
 
 const codec = new MsgpackValueCodec();
+
+function parseLine(line: string): Pair {
+  return pairOf(parseRecord(line), {}, new Warnings(() => undefined));
+}
 
 function throughJson(value: unknown): unknown {
   return fromJson(JSON.parse(JSON.stringify(toJson(value))) as Json);

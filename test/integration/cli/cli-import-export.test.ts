@@ -34,6 +34,26 @@ test('a real data set is the same after import and export, sorted by key, with t
   t.is(found.join('\n'), [...lines].sort(byKey).join('\n'));
 });
 
+test('a key keeps its expiry time through export and import, and --dry-run stores nothing', async (t) => {
+  t.timeout(120_000);
+  await using cluster = await startCluster({ nodes: 1 });
+  const folder = await workFolder(t);
+  const run = (...args: string[]): Promise<Finished> =>
+    new RunningCli(folder, [...args, '--cluster', cluster.file]).finished;
+  const db = await cluster.connect();
+  await db.put('session', 'ada', { ttlMs: 3_600_000 });
+  const { expiresAtMs } = await db.get('session');
+  t.is((await run('export', 'out.ndjson')).code, 0);
+  await db.delete('session');
+  t.like(JSON.parse((await run('import', 'out.ndjson', '--dry-run', '--json')).out), {
+    imported: 1,
+    sample: [{ key: 'session', value: 'ada', expiresAtMs }],
+  });
+  t.false((await db.get('session')).found);
+  t.is((await run('import', 'out.ndjson')).code, 0);
+  t.true(Math.abs((await db.get('session')).expiresAtMs! - expiresAtMs!) < 60_000);
+});
+
 function keyOf(line: string): string {
   return (JSON.parse(line) as { key: string }).key;
 }

@@ -13,7 +13,8 @@ import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
 
 interface CopyOptions extends NodesOptions {
-  readonly to: string;
+  readonly from?: string;
+  readonly to?: string;
   readonly follow?: boolean;
   readonly verify?: boolean;
 }
@@ -25,28 +26,43 @@ Copies values and their TTLs while the cluster stays online, including writes
 and deletions made during the copy. If it is interrupted, run the same command
 in the same folder within three hours to resume from a checkpoint file.
 To migrate, use --follow, stop the writers, let the copy catch up, and then
-point your applications at the destination.`;
+point your applications at the destination.
+
+With --from, copies the strings of a Redis database and their TTLs into the
+cluster, and reports the keys of other types. Stop the writers first.`;
 
 export function setup(command: Command): void {
   addNodes(command)
-    .requiredOption('--to <address>', 'connection string of the destination')
+    .option('--to <address>', 'connection string of the destination')
+    .option('--from <url>', 'copy from redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] instead of from the cluster')
     .option('--follow', 'keep copying new changes until interrupted')
     .option('--verify', 'compare source and destination and list the keys that differ, without copying')
     .addHelpText('after', HELP_DETAILS)
-    .addHelpText('after', example('copy --to fulcrum://db9:7401', 'copy --to fulcrum://db9:7401 --verify --json'))
+    .addHelpText(
+      'after',
+      example(
+        'copy --to fulcrum://db9:7401',
+        'copy --to fulcrum://db9:7401 --verify --json',
+        'copy --from redis://127.0.0.1:6379',
+      ),
+    )
     .action(perform(copy));
 }
 
 async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
+  if (options.from !== undefined) return fromRedis(options.from, options, output);
+  const url = options.to;
+  if (url === undefined)
+    throw invalidArgument('Name a destination with --to, or a Redis source with --from. Nothing was done');
   return withClient(
     options,
     async (from) => {
-      const to = await connect({ url: options.to, ...BULK_TIMEOUTS });
+      const to = await connect({ url, ...BULK_TIMEOUTS });
       try {
         if (isSameCluster(from, to)) {
           throw invalidArgument('--to points at the source cluster. Nothing was done; choose another destination');
         }
-        return options.verify === true ? await verify(from, to, output) : await copyAll(from, to, options, output);
+        return options.verify === true ? await verify(from, to, output) : await copyAll(from, to, url, options, output);
       } finally {
         await to.close();
       }
@@ -55,14 +71,29 @@ async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
   );
 }
 
+async function fromRedis(address: string, options: CopyOptions, output: Output): Promise<ExitCode> {
+  if (options.follow === true || options.verify === true)
+    throw invalidArgument(
+      '--follow and --verify need a Fulcrum source, so they cannot go with --from. Nothing was done',
+    );
+  const { copyFromRedis } = await import('../../copying/from-redis.js');
+  const withDestination = async (run: (to: Client) => Promise<void>): Promise<void> => {
+    if (options.to === undefined) return withClient(options, run, BULK_TIMEOUTS);
+    const to = await connect({ url: options.to, ...BULK_TIMEOUTS });
+    await run(to).finally(() => to.close());
+  };
+  await copyFromRedis(address, withDestination, output);
+  return EXIT.done;
+}
+
 /** Detects a copy of a cluster onto itself, which would loop forever because each write is a new change. */
 function isSameCluster({ cluster: one }: Client, { cluster: other }: Client): boolean {
   const addresses = new Set(one.nodes.map(({ address }) => address));
   return one.name === other.name && other.nodes.some(({ address }) => addresses.has(address));
 }
 
-async function copyAll(from: Client, to: Client, options: CopyOptions, output: Output): Promise<ExitCode> {
-  const place = new CopyCheckpoint(from.cluster.name, options.to);
+async function copyAll(from: Client, to: Client, url: string, options: CopyOptions, output: Output): Promise<ExitCode> {
+  const place = new CopyCheckpoint(from.cluster.name, url);
   const isResumed = (await place.read()) !== undefined;
   const follow = options.follow === true ? untilStopped() : undefined;
   // The progress bar has no total when the copy resumes from a checkpoint or runs with --follow.

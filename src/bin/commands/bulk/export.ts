@@ -19,7 +19,7 @@ export function setup(command: Command): void {
     .action(perform(exportFile));
 }
 
-/** Writes every key and value to the file, in key order. */
+/** Writes every key with its value and expiry time to the file, in key order. */
 async function exportFile(file: string, options: ClientFlags, output: Output): Promise<void> {
   const since = performance.now();
   const progress = startProgress(`export ${file}`, undefined, 'keys');

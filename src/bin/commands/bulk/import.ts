@@ -1,179 +1,170 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import type { Command } from 'commander';
-import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../../core/errors.js';
-import type { Client } from '../../../index.js';
+import type { Readable } from 'node:stream';
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
+import { FulcrumError, invalidArgument, messageOf } from '../../../core/errors.js';
+import { valueProblem } from '../../../core/limits.js';
 import { addClient, wholeNumber, type ClientFlags } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
-import { linesOf, parseLine, type Line, type Pair } from '../../ndjson.js';
+import { openSource, type Source } from '../../importing/formats.js';
+import { Importer, type Imported, type ImporterOptions, type Store } from '../../importing/importer.js';
+import { CELL_TYPES, FORMATS, Warnings, type CellType } from '../../importing/records.js';
+import { formatLine } from '../../ndjson.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
-import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
+import { describeRate, rateOf, startProgress, type Progress } from '../../terminal/progress.js';
 
 const MEGABYTE = 1_000_000;
-const WARNINGS_MAX = 10;
-/** Number of lines between progress bar updates. */
-const PROGRESS_LINES = 500;
+/** The number of records that --dry-run shows. */
+const SAMPLE_RECORDS = 10;
 
-interface ImportOptions extends ClientFlags {
-  /** Maximum number of writes in flight. */
-  readonly concurrency: number;
-  readonly skipInvalid?: boolean;
+interface ImportOptions extends ClientFlags, ImporterOptions {
+  readonly dryRun?: boolean;
 }
 
-/** Returns true to skip a failed line, or false to abort the import. */
-type Skip = (line: number, problem: FulcrumError) => boolean;
+const HELP_DETAILS = `
+Reads NDJSON, a JSON array, CSV, TSV or the output of "etcdctl get -w json",
+plain or compressed with gzip. A record has the fields "key" and "value", and
+optionally "ttlMs" or "expiresAtMs". For any other records, use --key.`;
 
 export function setup(command: Command): void {
-  addClient(
-    command.argument(
-      '<file>',
-      'NDJSON file, or "-" for standard input; each line is {"key": …, "value": …}, with bytes as {"$bytes": "BASE64"}',
-    ),
-  )
+  addClient(command.argument('<file>', 'file to read, or "-" for standard input'))
+    .option('--key <field>', 'take the key from this field or column, and store the whole record as the value')
+    .option('--prefix <text>', 'put this text before every key')
+    .option('--types <list>', `convert CSV columns from text: COLUMN=TYPE,… with ${CELL_TYPES.join(', ')}`, parseTypes)
+    .addOption(new Option('--format <format>', 'format of the file (default: detected)').choices(FORMATS))
+    .option('--encoding <name>', 'text encoding, such as windows-1252 (default: UTF-8 or UTF-16)', parseEncoding)
+    .option('--dry-run', 'check the whole file and show its first records, without a cluster')
     .option('--concurrency <number>', 'maximum number of writes in flight', wholeNumber(1, 10_000), 1_024)
-    .option('--skip-invalid', 'skip invalid lines instead of stopping at the first one')
-    .addHelpText('after', example('import words.ndjson', 'import words.ndjson --level ONE --json'))
+    .option('--skip-invalid', 'skip invalid records instead of stopping at the first one')
+    .addHelpText('after', HELP_DETAILS)
+    .addHelpText(
+      'after',
+      example('import words.ndjson', 'import users.csv --key id --prefix user/ --types age=number --dry-run'),
+    )
     .action(perform(importFile));
 }
 
-/**
- * Imports an NDJSON file with concurrent writes. Stops at the first failed line, unless --skip-invalid applies to it.
- */
+function parseTypes(text: string, earlier?: ReadonlyMap<string, CellType>): ReadonlyMap<string, CellType> {
+  const types = new Map(earlier);
+  for (const item of text.split(',')) {
+    const [, column, name] = /^(.+)=\s*(\w+)\s*$/.exec(item) ?? [];
+    const type = CELL_TYPES.find((each) => each === name);
+    if (column === undefined || type === undefined)
+      throw new InvalidArgumentError(`Each item must be COLUMN=TYPE, with one of ${CELL_TYPES.join(', ')}.`);
+    types.set(column.trim(), type);
+  }
+  return types;
+}
+
+function parseEncoding(label: string): string {
+  try {
+    return new TextDecoder(label).encoding;
+  } catch {
+    throw new InvalidArgumentError('The encoding must be a name such as windows-1252, shift_jis or utf-16le.');
+  }
+}
+
 async function importFile(file: string, options: ImportOptions, output: Output): Promise<void> {
   const bytes = file === '-' ? undefined : await sizeOf(file);
   const since = performance.now();
-  const read = (client: Client): Promise<Imported> => importLines(file, bytes, client, options, output);
-  const done = await withClient(options, read, BULK_TIMEOUTS);
+  const warnings = new Warnings((message) => output.warning(message));
+  const sample: string[] = [];
+  const run = (store: Store): Promise<Outcome> => load(file, bytes, store, options, warnings);
+  const done = await (options.dryRun === true
+    ? run(checkingStore(sample))
+    : withClient(
+        options,
+        (client) => run(({ key, value }, ttlMs) => client.put(key, value, { level: options.level, ttlMs })),
+        BULK_TIMEOUTS,
+      ));
   const rate = rateOf(done.imported, since);
-  const skipped = done.skipped.length === 0 ? '' : `; ${done.skipped.length} lines skipped`;
+  const { unit, ...counts } = done;
+  const rest = [
+    done.skipped === 0 ? '' : `; ${done.skipped} ${unit.toLowerCase()}s skipped`,
+    done.expired === 0 ? '' : `; ${done.expired} already expired`,
+  ].join('');
+  const result = { file, ...counts, warnings: warnings.list(), ...rate };
+  if (options.dryRun !== true) return output.result(result, `imported ${describeRate(done.imported, rate)}${rest}`);
   output.result(
-    { file, imported: done.imported, skipped: done.skipped.length, skippedLines: done.skipped, ...rate },
-    `imported ${describeRate(done.imported, rate)}${skipped}`,
+    { ...result, dryRun: true, sample: sample.map((line): unknown => JSON.parse(line)) },
+    ...sample,
+    `would import ${done.imported.toLocaleString('en-US')}${rest}; nothing was stored`,
   );
 }
 
-interface Imported {
-  readonly imported: number;
-  /** Line numbers of the skipped lines. */
-  readonly skipped: readonly number[];
-}
+type Outcome = Imported & Pick<Source, 'format' | 'unit'>;
 
-async function importLines(
+async function load(
   file: string,
   bytes: number | undefined,
-  client: Client,
+  store: Store,
   options: ImportOptions,
-  output: Output,
-): Promise<Imported> {
-  const input = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: 1024 * 1024 });
+  warnings: Warnings,
+): Promise<Outcome> {
+  const input = file === '-' ? process.stdin : createReadStream(file);
   const progress = startProgress(`import ${file}`, bytes, 'MB', MEGABYTE);
-  const skipped: number[] = [];
-  const skip = (line: number, problem: FulcrumError): boolean => {
-    if (options.skipInvalid !== true || problem.code !== 'INVALID_ARGUMENT') return false;
-    skipped.push(line);
-    if (skipped.length <= WARNINGS_MAX) output.note(`${problem.message} Skipped.`);
-    return true;
-  };
-  const window = new WriteWindow(client, options, skip);
+  let source: Source | undefined;
+  let importer: Importer | undefined;
   try {
-    for await (const line of linesOf(input)) {
-      const pair = usable(line, skip);
-      if (pair !== undefined) await window.write(line.number, pair);
-      if (line.number % PROGRESS_LINES === 0) progress.update(line.end);
-    }
-    await window.finish();
-    return { imported: window.written, skipped: skipped.sort((a, b) => a - b) };
+    source = await openSource(file, chunksOf(file, input, progress), options, warnings);
+    importer = new Importer(source, store, options, warnings);
+    return { format: source.format, unit: source.unit, ...(await importer.run()) };
   } catch (error) {
-    await window.ended();
-    throw stoppedAt(error, window.written);
+    throw stoppedAt(error, options.dryRun === true ? 0 : (importer?.imported ?? 0), source?.unit ?? 'Line');
   } finally {
     progress.stop();
     input.destroy();
   }
 }
 
-/** Parses a line. Returns undefined if the line is empty or skipped. */
-function usable({ number, text }: Line, skip: Skip): Pair | undefined {
+async function* chunksOf(file: string, input: Readable, progress: Progress): AsyncGenerator<Buffer> {
+  let bytes = 0;
   try {
-    if (text === undefined) throw invalidArgument('the line is not UTF-8');
-    return text.trim() === '' ? undefined : parseLine(text);
-  } catch (cause) {
-    const problem = `Line ${number} cannot be used: ${withoutFinalPeriod((cause as Error).message)}.`;
-    const error = invalidArgument(problem, cause);
-    if (skip(number, error)) return undefined;
-    throw error;
-  }
-}
-
-async function sizeOf(file: string): Promise<number> {
-  const found = await stat(file).catch((error: unknown) => {
-    throw invalidArgument(`${file} cannot be read: ${(error as Error).message}`, error);
-  });
-  if (!found.isDirectory()) return found.size;
-  throw invalidArgument(`${file} is a folder; name an NDJSON file.`);
-}
-
-/** Adds the number of imported lines to an error, with advice to run the import again. */
-function stoppedAt(error: unknown, written: number): unknown {
-  if (!(error instanceof FulcrumError)) return error;
-  const message = `${error.message} ${written} lines were stored before the import stopped. Importing again is safe.`;
-  return new FulcrumError({ ...error.toJSON(), message }, { cause: error });
-}
-
-/** Limits the writes in flight and serializes writes to the same key, so that the last line for a key wins. */
-class WriteWindow {
-  readonly #inFlight = new Map<string, Promise<void>>();
-  #failure: Error | undefined;
-  #wake: (() => void) | undefined;
-  written = 0;
-
-  constructor(
-    private readonly client: Client,
-    private readonly options: ImportOptions,
-    private readonly skip: Skip,
-  ) {}
-
-  /** Waits for capacity and starts the write. Throws if an earlier write has failed. */
-  async write(line: number, pair: Pair): Promise<void> {
-    await this.#inFlight.get(pair.key);
-    while (this.#inFlight.size >= this.options.concurrency)
-      await new Promise<void>((resolve) => (this.#wake = resolve));
-    if (this.#failure !== undefined) throw this.#failure;
-    this.#inFlight.set(pair.key, this.#put(line, pair));
-  }
-
-  /** Waits for every write and throws the first failure, if any. */
-  async finish(): Promise<void> {
-    await this.ended();
-    if (this.#failure !== undefined) throw this.#failure;
-  }
-
-  /** Waits for every write, ignoring failures. */
-  async ended(): Promise<void> {
-    await Promise.all(this.#inFlight.values());
-  }
-
-  async #put(line: number, { key, value }: Pair): Promise<void> {
-    try {
-      await this.client.put(key, value, { level: this.options.level });
-      this.written += 1;
-    } catch (error) {
-      const failure = at(line, error);
-      const isSkipped = failure instanceof FulcrumError && this.skip(line, failure);
-      if (!isSkipped) this.#failure ??= failure;
-    } finally {
-      this.#inFlight.delete(key);
-      this.#wake?.();
-      this.#wake = undefined;
+    for await (const chunk of input as AsyncIterable<Buffer>) {
+      progress.update((bytes += chunk.length));
+      yield chunk;
     }
+  } catch (error) {
+    throw invalidArgument(`${file} cannot be read: ${messageOf(error)}.`, error);
   }
 }
 
-function at(line: number, error: unknown): Error {
-  if (!(error instanceof FulcrumError)) return error as Error;
-  return new FulcrumError(
-    { ...error.toJSON(), message: `Line ${line}: ${withoutFinalPeriod(error.message)}.` },
-    { cause: error },
-  );
+/** Returns a store that only checks values as the SDK would, and adds the first records to `sample`. */
+function checkingStore(sample: string[]): Store {
+  const codec = new MsgpackValueCodec();
+  const problemOf = (value: unknown): string | undefined => {
+    try {
+      const { bytes, encoding } = codec.encode(value);
+      return valueProblem(bytes, encoding);
+    } catch (error) {
+      return `this value cannot be stored: ${messageOf(error)}`;
+    }
+  };
+  return (pair) => {
+    const problem = problemOf(pair.value);
+    if (problem !== undefined) return Promise.reject(invalidArgument(problem));
+    if (sample.length < SAMPLE_RECORDS) sample.push(formatLine(pair).trimEnd());
+    return Promise.resolve();
+  };
+}
+
+/** Returns the size of a file, or undefined for a pipe. */
+async function sizeOf(file: string): Promise<number | undefined> {
+  const found = await stat(file).catch((error: unknown) => {
+    throw invalidArgument(`${file} cannot be read: ${messageOf(error)}`, error);
+  });
+  if (!found.isDirectory()) return found.isFile() ? found.size : undefined;
+  throw invalidArgument(`${file} is a folder; name a file or, for a backup, use fulcrum restore.`);
+}
+
+/** Adds the effect on the data to an error. */
+function stoppedAt(error: unknown, written: number, unit: string): unknown {
+  if (!(error instanceof FulcrumError)) return error;
+  const effect =
+    written === 0 && error.code === 'INVALID_ARGUMENT'
+      ? 'Nothing was stored.'
+      : `${written} ${unit.toLowerCase()}s were stored before the import stopped. Importing again is safe.`;
+  return new FulcrumError({ ...error.toJSON(), message: `${error.message} ${effect}` }, { cause: error });
 }

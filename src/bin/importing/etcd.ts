@@ -1,0 +1,43 @@
+/** Reads the key-value objects that `etcdctl get -w json` prints. Their keys and values are base64. */
+import { isUtf8 } from 'node:buffer';
+import { invalidArgument } from '../../core/errors.js';
+import { parseJson, type Json } from '../../core/json-value.js';
+import type { Pair } from '../ndjson.js';
+import type { Warnings } from './records.js';
+
+export type Fields = { readonly [name: string]: Json | undefined };
+
+const FIELDS = new Set(['key', 'value', 'create_revision', 'mod_revision', 'version', 'lease']);
+
+export function isEtcdRecord(fields: Fields): boolean {
+  return fields.create_revision !== undefined && fields.mod_revision !== undefined && typeof fields.key === 'string';
+}
+
+/** Like `parseJson`, but accepts etcd's 64-bit lease IDs, which are not stored. */
+export function parseRecord(text: string): Json {
+  const isLeased = text.includes('"mod_revision"') && text.includes('"lease"');
+  if (!isLeased) return parseJson(text);
+  const json = parseJson(text.replace(/("lease"\s*:\s*)(-?\d{16,})(?=\s*[,}])/, '$1"$2"'));
+  return typeof json === 'object' && json !== null && isEtcdRecord(json as Fields) ? json : parseJson(text);
+}
+
+/** Decodes a record. The value becomes text if it is valid UTF-8, and bytes otherwise. */
+export function etcdPair(fields: Fields, warnings: Warnings): Pair {
+  const key = decoded(fields, 'key');
+  if (!isUtf8(key)) throw invalidArgument('the etcd key is not UTF-8, which a Fulcrum key must be');
+  const value = decoded(fields, 'value');
+  for (const name of Object.keys(fields)) if (!FIELDS.has(name)) warnings.ignoredField(name);
+  if (fields.value === undefined)
+    warnings.add('etcd value', 'etcd keys without a value are stored as empty text. Do not export with --keys-only.');
+  if (Number(fields.lease ?? 0) !== 0)
+    warnings.add('etcd lease', 'etcd keys with a lease will not expire: the file does not say when the lease ends.');
+  return { key: key.toString(), value: isUtf8(value) ? value.toString() : new Uint8Array(value) };
+}
+
+function decoded(fields: Fields, name: string): Buffer {
+  // etcd omits an empty value.
+  const text = fields[name] ?? '';
+  const bytes = Buffer.from(typeof text === 'string' ? text : '', 'base64');
+  if (bytes.toString('base64') === text) return bytes;
+  throw invalidArgument(`the record has etcd's revision fields, but its "${name}" is not base64`);
+}

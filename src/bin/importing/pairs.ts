@@ -1,0 +1,54 @@
+/** Turns the records of an import file into keys, values and expiry times. */
+import { invalidArgument } from '../../core/errors.js';
+import { fromJson, type Json } from '../../core/json-value.js';
+import { isTtl, keyProblem } from '../../core/limits.js';
+import type { Pair } from '../ndjson.js';
+import { etcdPair, isEtcdRecord, type Fields } from './etcd.js';
+import { quoted, quotedList, type ReadOptions, type Warnings } from './records.js';
+
+const FIELDS = new Set(['key', 'value', 'ttlMs', 'expiresAtMs']);
+
+/** Throws INVALID_ARGUMENT if the record cannot be used. The message is a fragment for the caller to embed. */
+export function pairOf(record: Json, options: ReadOptions, warnings: Warnings): Pair {
+  if (typeof record !== 'object' || record === null || Array.isArray(record))
+    throw invalidArgument('it is not an object such as {"key": …, "value": …}');
+  const pair = unprefixed(record as Fields, options, warnings);
+  const key = `${options.prefix ?? ''}${pair.key}`;
+  const problem = keyProblem(pair.key) ?? keyProblem(key);
+  if (problem !== undefined) throw invalidArgument(problem);
+  return { ...pair, key };
+}
+
+function unprefixed(fields: Fields, options: ReadOptions, warnings: Warnings): Pair {
+  if (options.key !== undefined) return { key: keyOf(fields, options.key), value: fromJson(fields as Json) };
+  if (options.format === 'etcd' || isEtcdRecord(fields)) return etcdPair(fields, warnings);
+  const key = keyOf(fields, 'key');
+  if (fields.value === undefined) throw invalidArgument('it has no "value". To store whole records, use --key key');
+  const pair = { key, value: fromJson(fields.value), ...expiryOf(fields) };
+  for (const name of Object.keys(fields)) if (!FIELDS.has(name)) warnings.ignoredField(name);
+  return pair;
+}
+
+function keyOf(fields: Fields, name: string): string {
+  if (!Object.hasOwn(fields, name)) {
+    const names = Object.keys(fields);
+    const others = names.length === 0 ? '' : `, only ${quotedList(names)}`;
+    throw invalidArgument(`it has no ${quoted(name)}${others}. Name the field that holds the key with --key`);
+  }
+  const key = fields[name];
+  if (typeof key === 'string') return key;
+  if (typeof key === 'number' && Number.isSafeInteger(key)) return String(key);
+  throw invalidArgument(`a key must be a string or a whole number, not ${quoted(JSON.stringify(key))}`);
+}
+
+function expiryOf({ ttlMs = null, expiresAtMs = null }: Fields): Pick<Pair, 'ttlMs' | 'expiresAtMs'> {
+  if (ttlMs !== null && expiresAtMs !== null) throw invalidArgument('it has both "ttlMs" and "expiresAtMs"; keep one');
+  if (ttlMs !== null) {
+    if (typeof ttlMs === 'number' && isTtl(ttlMs)) return ttlMs === 0 ? {} : { ttlMs };
+    throw invalidArgument('"ttlMs" must be a whole number of milliseconds, from 0 (no expiry) to 100 years');
+  }
+  if (expiresAtMs === null) return {};
+  if (typeof expiresAtMs === 'number' && expiresAtMs > 0 && isTtl(Math.max(0, Math.ceil(expiresAtMs - Date.now()))))
+    return { expiresAtMs };
+  throw invalidArgument('"expiresAtMs" must be a time in milliseconds since 1970, at most 100 years from now');
+}

@@ -1,0 +1,81 @@
+/** The contract between the readers of `fulcrum import` and the code that stores their records. */
+import { invalidArgument } from '../../core/errors.js';
+import type { Json } from '../../core/json-value.js';
+
+export const FORMATS = ['ndjson', 'json', 'csv', 'tsv', 'etcd'] as const;
+export type Format = (typeof FORMATS)[number];
+
+export const CELL_TYPES = ['number', 'boolean', 'date', 'json'] as const;
+export type CellType = (typeof CELL_TYPES)[number];
+
+export interface ReadOptions {
+  /** Default: detected from the content. */
+  readonly format?: Format | undefined;
+  /** Default: UTF-8, or UTF-16 if the first bytes show it. */
+  readonly encoding?: string | undefined;
+  /** The field that holds the key. The whole record is then the value. */
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+  /** The CSV columns that are not text. */
+  readonly types?: ReadonlyMap<string, CellType> | undefined;
+}
+
+export interface SourceRecord {
+  /** The line on which the record starts or, in a JSON document, its position. Starts at 1. */
+  readonly number: number;
+  /** Parses the record. Throws INVALID_ARGUMENT if it is malformed, which does not affect later records. */
+  parse(): Json;
+}
+
+export const NOT_UTF8 = 'it is not UTF-8. Name the encoding of the file, for example with --encoding windows-1252';
+
+const WARNINGS_MAX = 20;
+
+/** Reports each kind of warning once, and counts its occurrences. */
+export class Warnings {
+  readonly #kinds = new Map<string, { readonly message: string; count: number }>();
+
+  constructor(private readonly print: (message: string) => void) {}
+
+  add(kind: string, message: string): void {
+    const known = this.#kinds.get(kind);
+    if (known !== undefined) known.count += 1;
+    else {
+      this.#kinds.set(kind, { message, count: 1 });
+      this.print(message);
+    }
+  }
+
+  /** Warns about a field that is not imported. Input may have any number of field names, so only some are listed. */
+  ignoredField(name: string): void {
+    const kind = `field ${name}`;
+    if (this.#kinds.size >= WARNINGS_MAX && !this.#kinds.has(kind))
+      return this.add('fields', 'Further unknown fields are not imported either.');
+    const remedy = /ttl|expir/i.test(name)
+      ? 'The keys will not expire; use "ttlMs" or "expiresAtMs", in milliseconds'
+      : 'To store whole records, use --key FIELD';
+    this.add(kind, `The unknown field ${quoted(name)} is not imported. ${remedy}.`);
+  }
+
+  list(): readonly { readonly message: string; readonly count: number }[] {
+    return [...this.#kinds.values()];
+  }
+}
+
+/** Quotes input for a message, shortened if it is long. */
+export function quoted(text: string): string {
+  return JSON.stringify(text.length <= 60 ? text : `${text.slice(0, 60)}…`);
+}
+
+export function quotedList(names: readonly string[]): string {
+  return `${names.slice(0, 12).map(quoted).join(', ')}${names.length > 12 ? ', …' : ''}`;
+}
+
+const BLANK_LINES_MAX = 100_000;
+
+/** Refuses a long run of blank lines. A small gzip file can hold billions of them. */
+export function checkBlankRun(line: number, lastRecordLine: number): void {
+  if (line - lastRecordLine <= BLANK_LINES_MAX) return;
+  const most = BLANK_LINES_MAX.toLocaleString('en-US');
+  throw invalidArgument(`Line ${line} ends a run of more than ${most} blank lines. Remove them.`);
+}

@@ -1,0 +1,134 @@
+import { gzipSync } from 'node:zlib';
+import test from 'ava';
+import { read } from './read.js';
+
+const PAIRS = [
+  ['a', '007'],
+  ['é', 'x, "y"'],
+];
+const RECORDS = PAIRS.map(([key, value]) => ({ key, value }));
+const NDJSON = RECORDS.map((record) => `${JSON.stringify(record)}\n`).join('');
+const CSV = 'key,value\na,007\né,"x, ""y"""\n';
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+const KVS = PAIRS.map(([key, value]) => ({
+  key: base64(key!),
+  create_revision: 2,
+  mod_revision: 2,
+  version: 1,
+  value: base64(value!),
+}));
+const ETCD = `{"header":{"cluster_id":14841639068965178418,"raft_term":2},"kvs":${JSON.stringify(KVS)},"count":2}`;
+
+for (const [name, text] of Object.entries({
+  NDJSON,
+  'a JSON array': JSON.stringify(RECORDS, null, 2),
+  'indented objects': RECORDS.map((record) => JSON.stringify(record, null, 2)).join('\n'),
+  CSV,
+  'CSV with semicolons, a title and blank rows': 'Report;\n\n Key ;VALUE;\n;;\na;007;\n\né;"x, ""y""";',
+  TSV: 'key\tvalue\na\t007\né\tx, "y"\n',
+  'an etcd response': ETCD,
+  'etcd records': KVS.map((record) => JSON.stringify(record)).join('\n'),
+})) {
+  test(`${name}: every encoding, line end and compression gives the same pairs`, async (t) => {
+    for (const ending of ['\n', '\r\n', '\r']) {
+      const lines = text.replaceAll('\n', ending);
+      for (const marked of [lines, `\ufeff${lines}`]) {
+        const utf16 = Buffer.from(marked, 'utf16le');
+        for (const bytes of [
+          Buffer.from(marked),
+          utf16,
+          Buffer.from(utf16).swap16(),
+          gzipSync(marked),
+          gzipSync(utf16),
+        ])
+          t.deepEqual((await read(bytes)).pairs, PAIRS);
+      }
+    }
+  });
+}
+
+test('expiry is imported, and an expired record is counted but not stored', async (t) => {
+  const expiresAtMs = Date.now() + 3_600_000;
+  const lines = [{ ttlMs: 500 }, { expiresAtMs }, { expiresAtMs: 1 }, { ttlMs: 0 }, {}];
+  const { ttls, expired } = await read(JSON.stringify(lines.map((more, key) => ({ key, value: 1, ...more }))));
+  t.deepEqual([ttls[0], ttls[2], ttls[3], expired], [500, undefined, undefined, 1]);
+  t.true(ttls[1]! <= 3_600_000 && ttls[1]! >= expiresAtMs - Date.now());
+  t.deepEqual((await read('key,value,ttlMs\na,1,500\nb,2,\n')).ttls, [500, undefined]);
+});
+
+test('whatever is not imported causes a warning', async (t) => {
+  const warnings = async (text: string): Promise<string> => (await read(text)).warnings;
+  t.is(await warnings(NDJSON), '');
+  t.regex(await warnings('{"key":"a","value":1,"ttl":5}'), /"ttl" is not imported.*"ttlMs"/);
+  t.regex(await warnings('Title\nkey,value,note\na,1,x\nkey,value,note\na,2,y'), /Line 1 .*"note".*Line 4.*Line 5/s);
+  const leased = ETCD.replace('"version":1', '"lease":7587818290816322434').replace('"count"', '"more":true,"count"');
+  t.regex(await warnings(leased), /lease will not expire/);
+  t.regex(await warnings(leased), /more keys/);
+});
+
+test('--key stores whole records, and --types converts only the named columns', async (t) => {
+  t.deepEqual((await read('{"id":7,"ttlMs":1}', { key: 'id', prefix: 'u/' })).pairs, [['u/7', { id: 7, ttlMs: 1 }]]);
+  const types = new Map([
+    ['n', 'number'],
+    ['ok', 'boolean'],
+    ['on', 'date'],
+    ['doc', 'json'],
+  ] as const);
+  t.deepEqual((await read('id,n,ok,on,doc\n01,1.5,TRUE,2024-03-04,[1]\n02,,,,', { key: 'id', types })).pairs, [
+    ['01', { id: '01', n: 1.5, ok: true, on: new Date('2024-03-04'), doc: [1] }],
+    ['02', { id: '02', n: null, ok: null, on: null, doc: null }],
+  ]);
+  await t.throwsAsync(read('id;n;ok;on;doc\n1;1,5;;;', { key: 'id', types }), { message: /Line 2.*"n" holds "1,5"/ });
+});
+
+test('a legacy encoding is refused until it is named', async (t) => {
+  const bytes = Buffer.from('key,value\na,\xe9\x80\n', 'latin1');
+  await t.throwsAsync(read(bytes), { message: /Line 2.*--encoding/ });
+  t.deepEqual((await read(bytes, { encoding: 'windows-1252' })).pairs, [['a', 'é€']]);
+});
+
+test('unusable input is refused with its cause', async (t) => {
+  for (const [input, message] of [
+    [Buffer.from('REDIS0011\xfa\x09redis-ver', 'latin1'), /RDB file.*copy --from/],
+    [gzipSync(NDJSON).subarray(0, -6), /gzip data is damaged/],
+    ['[]', /nothing to import/],
+    ['key,value\n', /nothing to import/],
+    ['{"key":"a","value":1,"expiresAtMs":1700000000}', /nothing to import.*1 expired/],
+    ['{"key":"a","value":1,"ttlMs":"5"}', /"ttlMs" must be/],
+    ['{"id":"u1"}', /only "id".*--key/],
+    ['id,name\n1,Ada', /"id", "name".*--key/],
+    ['key,value,value\na,1,2', /Two columns/],
+    ['key,value\na,"1\n2"\nb,1,5', /Line 4.*has 3/],
+    ['key,value\na,1\nb,"2\nc,3', /Line 3.*never closed/],
+    ['[{"key":"a","value":1},', /record 2.*ends early/],
+    ['[{"key":"a","value":1} {"key":"b","value":1}]', /record 2.*not JSON/],
+    ['[{"key":"a","value":12345678901234567890}]', /Record 1.*would come back/],
+  ] as const)
+    await t.throwsAsync(read(input), { code: 'INVALID_ARGUMENT', message });
+  await t.throwsAsync(read('{"key":\n', { skipInvalid: true }), { message: /nothing to import.*1 invalid/ });
+  t.is((await read('')).imported, 0);
+});
+
+test('--skip-invalid continues after a bad record in every format', async (t) => {
+  for (const text of [`junk\n${NDJSON}`, JSON.stringify([{}, 5, ...RECORDS]), CSV.replace('\n', '\nshort\n')])
+    t.deepEqual((await read(text, { skipInvalid: true })).pairs, PAIRS);
+});
+
+test('every reader refuses endless compressed input at its limit', async (t) => {
+  t.timeout(120_000);
+  function* endless(start: string, filler: string): Generator<Buffer> {
+    yield gzipSync(start);
+    const member = gzipSync(Buffer.alloc(1024 * 1024, filler));
+    for (;;) yield member;
+  }
+  for (const [start, filler, message] of [
+    ['{"key":"', 'x', /longer than 64 MiB/],
+    ['[{"key":"', 'x', /longer than 64 MiB/],
+    ['[{"key":', '[', /nested more than 1024/],
+    ['key,value\na,"', 'x', /longer than 4 MiB/],
+    [NDJSON, '\n', /blank lines/],
+  ] as const)
+    await t.throwsAsync(read(endless(start, filler)), { message });
+  await t.throwsAsync(read(`{"key":"a","value":${'['.repeat(5_000)}`), { message: /nested at most 256/ });
+  await t.throwsAsync(read(`{"key":"a","value":[${'0,'.repeat(4_200_000)}0]}`), { message: /too many elements/ });
+});

@@ -1,0 +1,80 @@
+import test from 'ava';
+import fc from 'fast-check';
+import { formatLine } from '../../../src/bin/ndjson.js';
+import { FulcrumError } from '../../../src/core/errors.js';
+import { fromJson, parseJson } from '../../../src/core/json-value.js';
+import { read } from './read.js';
+
+const SEEDED = { seed: 20_240_304, numRuns: 200 };
+
+const AWKWARD = ['"', '\\', ',', ';', '\t', '\n', '\r', ' ', '[', '}', 'a', 'é', '😀', '\ufeff', '\u2028'];
+const text = fc.string({ unit: fc.constantFrom(...AWKWARD) });
+const value = fc.oneof(text, fc.jsonValue(), fc.uint8Array(), fc.date(), fc.bigInt(), fc.constant('\ud800'));
+const key = text.map((rest) => `k${rest}`);
+const size = fc.integer({ min: 1, max: 40 });
+
+/** Splits the text into small chunks. The padding fills the part that is read at once to detect the format. */
+function* split(start: string, padding: string, rest: string, bytes: number): Generator<Buffer> {
+  yield Buffer.from(start + padding.repeat(Math.ceil(66_000 / padding.length)));
+  const all = Buffer.from(rest);
+  for (let at = 0; at < all.length; at += bytes) yield all.subarray(at, at + bytes);
+}
+
+test('exported records read back the same as NDJSON and as a JSON array, wherever chunks end', async (t) => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.tuple(key, value), { minLength: 1 }), size, async (pairs, bytes) => {
+      const lines = pairs.map(([key, value]) => formatLine({ key, value }));
+      t.deepEqual((await read(split('', ' ', lines.join(''), bytes))).pairs, pairs);
+      t.deepEqual((await read(split('[', ' ', `${lines.join(',')}]`, bytes))).pairs, pairs);
+    }),
+    SEEDED,
+  );
+});
+
+test('CSV cells read back the same with any delimiter, wherever chunks end', async (t) => {
+  const rows = fc.array(fc.tuple(key, text), { minLength: 1 });
+  await fc.assert(
+    fc.asyncProperty(rows, fc.constantFrom(',', ';', '\t', '|'), size, async (pairs, delimiter, bytes) => {
+      const lines = pairs.map((cells) => cells.map((cell) => `"${cell.replaceAll('"', '""')}"`).join(delimiter));
+      const chunks = split(`key${delimiter}value\n`, `${' '.repeat(600)}\n`, lines.join('\r\n'), bytes);
+      t.deepEqual((await read(chunks)).pairs, pairs);
+    }),
+    { ...SEEDED, numRuns: 30 },
+  );
+});
+
+test('a damaged JSON array is imported only if it is still JSON, and no damage causes a crash', async (t) => {
+  const array = '[{"key":"a","value":["\\"",1]},{"key":"b","value":{"c":null}}]';
+  const samples = [array, 'key,value\na,"1"\nb,2\n', '{"header":{"raft_term":1},"kvs":[{"key":"YQ=="}]}'];
+  await fc.assert(
+    fc.asyncProperty(fc.constantFrom(...samples), fc.nat(60), fc.nat(2), text, async (sample, at, cut, added) => {
+      const damaged = sample.slice(0, at + 2) + added + sample.slice(at + 2 + cut);
+      const outcome = await read(damaged).catch((error: unknown) => error);
+      if (outcome instanceof Error) t.true(outcome instanceof FulcrumError, damaged);
+      else if (sample === array) t.notThrows(() => JSON.parse(damaged), damaged);
+    }),
+    { ...SEEDED, numRuns: 600 },
+  );
+});
+
+test('brackets inside strings do not count as nesting', (t) => {
+  fc.assert(
+    fc.property(fc.array(text), (texts) => {
+      const json = [...texts, '['.repeat(2_000)];
+      t.deepEqual(parseJson(JSON.stringify(json)), json);
+    }),
+    SEEDED,
+  );
+});
+
+test('$date accepts every exported date, and only unambiguous ISO 8601', (t) => {
+  fc.assert(
+    fc.property(fc.date({ noInvalidDate: true }), (date) => t.deepEqual(fromJson({ $date: date.toISOString() }), date)),
+    SEEDED,
+  );
+  for (const $date of ['2024-03-04', '2024-03-04T01:00+01:00', '2024-03-04T01:00:00,0+0100', '2024-03-03T23:00:00-01'])
+    t.deepEqual(fromJson({ $date }), new Date(Date.UTC(2024, 2, 4)), $date);
+  for (const $date of ['04/03/2024', 'March 4, 2024', '1', '2024-3-4', '2023-02-29', '2024-13', '2024-03-04T25:00Z'])
+    t.throws(() => fromJson({ $date }), { message: /ISO 8601/ }, $date);
+  t.throws(() => fromJson({ $date: '2024-03-04T10:00:00' }), { message: /time zone/ });
+});
