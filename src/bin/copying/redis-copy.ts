@@ -1,7 +1,13 @@
 /** Copies the strings of a running Redis database, with their TTLs. It sends only read commands to Redis. */
 import { createClient, ErrorReply, RESP_TYPES } from '@redis/client';
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
-import { FulcrumError, invalidArgument, messageOf, permanentRefusal, withoutFinalPeriod } from '../../core/errors.js';
+import {
+  type FulcrumError,
+  invalidArgument,
+  messageOf,
+  permanentRefusal,
+  withoutFinalPeriod,
+} from '../../core/errors.js';
 import { isTtl, keyProblem } from '../../core/limits.js';
 import { CommandArgs } from '../../edge/redis/resp/command-args.js';
 import { keyIn } from '../../edge/redis/rules/key-names.js';
@@ -37,6 +43,8 @@ export class RedisCopy {
       const form = 'redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS';
       throw invalidArgument(`--from must be ${form}. Nothing was done. Name a Fulcrum source with --nodes`);
     }
+    if (/%(?![0-9a-f]{2})/i.test(url.username + url.password))
+      throw invalidArgument('The credentials in --from must be percent-encoded: write % as %25. Nothing was done');
     this.#host = url.host;
     this.#database = Number(url.pathname.slice(1));
     this.#redis = createClient({
@@ -82,7 +90,7 @@ export class RedisCopy {
 
   async #copy(name: Buffer, to: Pick<Client, 'put'>): Promise<void> {
     const key = keyIn(CommandArgs.of([name]), 0);
-    const type = String(await this.#send<string>(['TYPE', name]));
+    const type = await this.#send<string>(['TYPE', name]);
     if (type !== 'string' && type !== 'none') return this.#skip(type, key);
     if (keyProblem(key) !== undefined) return this.#skip('key empty or too long', key);
     // Redis strings can be 512 MiB, so the size is checked before the value is read.

@@ -3,7 +3,7 @@ import { parse, type Options } from 'csv-parse/sync';
 import { invalidArgument } from '../../core/errors.js';
 import { quoted, quotedList, type ReadOptions } from './records.js';
 
-export interface Header {
+interface Header {
   /** The parser options that fit the file. Cells are read as Latin-1, which preserves invalid UTF-8 for checking. */
   readonly dialect: Options;
   /** The number of rows above the header. */
@@ -41,6 +41,11 @@ function widthOf(row: Header | undefined): number {
   return row?.names.filter((name) => name !== '').length ?? 0;
 }
 
+/** In a file with the header `id, name`, the space is part of the delimiter. */
+function hasSpaceAfterDelimiters(cells: readonly string[]): boolean {
+  return cells.length > 1 && cells.slice(1).every((cell) => cell.startsWith(' '));
+}
+
 function firstRows(head: Buffer, delimiter: string): Header[] {
   const dialect: Options = {
     delimiter,
@@ -53,7 +58,7 @@ function firstRows(head: Buffer, delimiter: string): Header[] {
   // The head may end inside a quoted cell. The reader reports real syntax errors, with their line.
   const rows = parse(head, { ...dialect, relax_quotes: true, skip_records_with_error: true, to: HEADER_ROWS_MAX });
   return rows.map((cells, index) => ({
-    dialect,
+    dialect: hasSpaceAfterDelimiters(cells) ? { ...dialect, delimiter: [`${delimiter} `, delimiter] } : dialect,
     index,
     names: cells.map((cell) => Buffer.from(cell, 'latin1').toString().trim()),
   }));

@@ -1,6 +1,6 @@
 /** Streams the rows of a CSV or TSV file as records. Cells are text unless their column has a type. */
 import { isUtf8 } from 'node:buffer';
-import { parse, type CsvError, type Options } from 'csv-parse';
+import { parse, CsvError, type Options } from 'csv-parse';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import { fromJson, parseJson, type Json } from '../../core/json-value.js';
 import { columnOf, findHeader } from './csv-header.js';
@@ -39,6 +39,7 @@ export async function* csvRecords(
 ): AsyncGenerator<SourceRecord> {
   const header = findHeader(head, options);
   const columns = columnsOf(header.names, options);
+  const keyAt = columnOf(header.names, options.key ?? 'key');
   let headerCells: readonly string[] = [];
   let [index, last] = [-1, 0];
   for await (const { line, cells } of rowsOf(chunks, header.dialect)) {
@@ -50,22 +51,31 @@ export async function* csvRecords(
     last = line;
     if (index < header.index)
       warnings.add(`title ${line}`, `Line ${line} is above the header row and is not imported.`);
-    else if (index === header.index) headerCells = checkedHeader(line, cells, warnings);
+    else if (index === header.index) headerCells = checkedHeader(line, cells);
     else if (cells.length === headerCells.length && cells.every((cell, at) => cell === headerCells[at]))
       warnings.add('header', `Line ${line} repeats the header row. Such lines are not imported.`);
-    else yield { number: line, parse: () => recordOf(cells, columns) };
+    else {
+      warnIfSuspect(line, cells[keyAt] ?? '', warnings);
+      yield { number: line, parse: () => recordOf(cells, columns) };
+    }
   }
 }
 
-function checkedHeader(line: number, cells: readonly string[], warnings: Warnings): readonly string[] {
+/** Warns about a key that is valid, but probably not meant as one. */
+function warnIfSuspect(line: number, key: string, warnings: Warnings): void {
+  if (/^[ \t]|[ \t]$/.test(key))
+    warnings.add('padding', `The key on line ${line} has spaces around it, which are kept.`);
+  if (/^(Total|TOTAL|Grand [Tt]otal|Subtotal|Sum):?$/.test(key))
+    warnings.add('total', `Line ${line} looks like a row of totals, but is imported as the key ${quoted(key)}.`);
+}
+
+function checkedHeader(line: number, cells: readonly string[]): readonly string[] {
   if (!cells.every((cell) => isUtf8(Buffer.from(cell, 'latin1'))))
     throw invalidArgument(`Line ${line} cannot be used: ${NOT_UTF8}.`);
-  if (cells.some((cell) => /^ | $/.test(cell)))
-    warnings.add('padding', 'The header row has spaces around its names. Spaces in the other rows are kept as data.');
   return cells;
 }
 
-function columnsOf(header: readonly string[], { key, types = new Map() }: ReadOptions): Column[] {
+function columnsOf(header: readonly string[], { key, types }: ReadOptions): Column[] {
   const names = [...header];
   const seen = new Set<string>();
   for (const name of names) {
@@ -79,7 +89,7 @@ function columnsOf(header: readonly string[], { key, types = new Map() }: ReadOp
     names[at] = name;
     if (key === undefined && name.endsWith('Ms')) typeAt.set(at, 'number');
   }
-  for (const [name, type] of types as ReadonlyMap<string, CellType>) {
+  for (const [name, type] of types ?? []) {
     const at = columnOf(header, name);
     if (at < 0) throw invalidArgument(`--types names ${quoted(name)}, but the columns are ${quotedList(header)}.`);
     typeAt.set(at, type);
@@ -155,8 +165,7 @@ async function* rowsOf(chunks: Chunks, dialect: Options): AsyncGenerator<Row> {
     const error = await new Promise((done) => (chunk === undefined ? parser.end(done) : parser.write(chunk, done)));
     yield* rows;
     rows = [];
-    if (error != null)
-      throw invalidArgument(`Line ${line} cannot be read: ${syntaxProblem(error as CsvError)}.`, error);
+    if (error != null) throw invalidArgument(`Line ${line} cannot be read: ${syntaxProblem(error)}.`, error);
     length += chunk?.length ?? 0;
     // The parser's own size limit does not count delimiters.
     if (length - rowStart <= ROW_BYTES_MAX) return;
@@ -167,7 +176,9 @@ async function* rowsOf(chunks: Chunks, dialect: Options): AsyncGenerator<Row> {
   yield* feed();
 }
 
-function syntaxProblem({ code, message }: CsvError): string {
+function syntaxProblem(error: unknown): string {
+  if (!(error instanceof CsvError)) return messageOf(error);
+  const { code, message } = error;
   if (code === 'CSV_QUOTE_NOT_CLOSED') return 'a quote is never closed';
   if (!code.includes('QUOTE')) return message;
   return 'a quote is misplaced. Put quotes around the whole cell, and double each quote inside it';

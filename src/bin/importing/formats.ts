@@ -24,6 +24,7 @@ export async function openSource(
   const input = await openText(bytes, options.encoding);
   const text = input.head.toString().trimStart();
   const isEmpty = text === '' && input.head.length < HEAD_BYTES;
+  if (isEmpty) warnings.add('empty', 'The input is empty.');
   const format = isEmpty ? 'ndjson' : (options.format ?? detect(name, text));
   if (format === 'csv' || format === 'tsv') {
     const { csvRecords } = await import('./csv-reader.js');
@@ -49,7 +50,8 @@ function detect(name: string, text: string): Format {
   if (extension === 'csv' || extension === 'tsv') return extension;
   if (text.startsWith('[')) return 'json';
   const isNdjson = text === '' || extension === 'ndjson' || extension === 'jsonl' || /^\{/m.test(text);
-  return isNdjson ? 'ndjson' : 'csv';
+  if (isNdjson) return 'ndjson';
+  return extension === 'json' || /^\[\s*\{/m.test(text) ? 'json' : 'csv';
 }
 
 async function* ndjsonRecords(chunks: Chunks): AsyncGenerator<SourceRecord> {

@@ -54,7 +54,9 @@ class RecordSplitter {
       if (chunk === undefined) this.#end();
       else this.#write(chunk);
     } catch (error) {
-      const problem = error instanceof FulcrumError ? error.message : `it is not JSON (${messageOf(error)})`;
+      // The library's positions are relative to a chunk, so they would mislead.
+      const syntax = messageOf(error).replace(/ (at (chunk )?position|in state) .*/s, '');
+      const problem = error instanceof FulcrumError ? error.message : `it is not JSON (${syntax})`;
       const message = `The input cannot be read at record ${this.#count + 1}: ${withoutFinalPeriod(problem)}.`;
       failure = invalidArgument(message, error);
     }

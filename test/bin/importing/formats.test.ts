@@ -25,6 +25,7 @@ for (const [name, text] of Object.entries({
   'indented objects': RECORDS.map((record) => JSON.stringify(record, null, 2)).join('\n'),
   CSV,
   'CSV with semicolons, a title and blank rows': 'Report;\n\n Key ;VALUE;\n;;\na;007;\n\né;"x, ""y""";',
+  'CSV with a space after each comma': 'key, value\na, 007\né, "x, ""y"""',
   TSV: 'key\tvalue\na\t007\né\tx, "y"\n',
   'an etcd response': ETCD,
   'etcd records': KVS.map((record) => JSON.stringify(record)).join('\n'),
@@ -61,6 +62,8 @@ test('whatever is not imported causes a warning', async (t) => {
   t.is(await warnings(NDJSON), '');
   t.regex(await warnings('{"key":"a","value":1,"ttl":5}'), /"ttl" is not imported.*"ttlMs"/);
   t.regex(await warnings('Title\nkey,value,note\na,1,x\nkey,value,note\na,2,y'), /Line 1 .*"note".*Line 4.*Line 5/s);
+  t.regex(await warnings('key,value\na ,1\nTotal,1'), /line 2 has spaces.*Line 3 looks like a row of totals/s);
+  t.regex(await warnings(''), /empty/);
   const leased = ETCD.replace('"version":1', '"lease":7587818290816322434').replace('"count"', '"more":true,"count"');
   t.regex(await warnings(leased), /lease will not expire/);
   t.regex(await warnings(leased), /more keys/);
@@ -91,6 +94,7 @@ test('unusable input is refused with its cause', async (t) => {
   for (const [input, message] of [
     [Buffer.from('REDIS0011\xfa\x09redis-ver', 'latin1'), /RDB file.*copy --from/],
     [gzipSync(NDJSON).subarray(0, -6), /gzip data is damaged/],
+    ['// users\n[{"key":"a","value":1}]', /not JSON \(Unexpected "\/"\)/],
     ['[]', /nothing to import/],
     ['key,value\n', /nothing to import/],
     ['{"key":"a","value":1,"expiresAtMs":1700000000}', /nothing to import.*1 expired/],

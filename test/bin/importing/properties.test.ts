@@ -51,7 +51,7 @@ test('a damaged JSON array is imported only if it is still JSON, and no damage c
       const damaged = sample.slice(0, at + 2) + added + sample.slice(at + 2 + cut);
       const outcome = await read(damaged).catch((error: unknown) => error);
       if (outcome instanceof Error) t.true(outcome instanceof FulcrumError, damaged);
-      else if (sample === array) t.notThrows(() => JSON.parse(damaged), damaged);
+      else if (sample === array) t.notThrows(() => void JSON.parse(damaged), damaged);
     }),
     { ...SEEDED, numRuns: 600 },
   );

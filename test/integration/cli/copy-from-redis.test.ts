@@ -16,7 +16,10 @@ whereInstalled('copy --from copies strings with their TTLs, and reports what it 
   const flags = ['--bind', '127.0.0.1', '--port', String(port), '--save', '', '--requirepass', 'SECRET'];
   const server = spawn('redis-server', flags, { cwd: folder });
   const exited = once(server, 'exit');
-  t.teardown(async () => void (server.kill('SIGKILL') && (await exited)));
+  t.teardown(async () => {
+    server.kill('SIGKILL');
+    await exited;
+  });
   let log = '';
   server.stdout.on('data', (text: Buffer) => (log += text.toString()));
   t.true(await waitUntil(() => /Ready to accept/i.test(log), 60_000), log);
@@ -41,8 +44,8 @@ whereInstalled('copy --from copies strings with their TTLs, and reports what it 
   });
   t.regex(copied.err, /Database 1 .* not copied/);
   const db = await cluster.connect();
-  t.like(await db.get('k599'), { value: new TextEncoder().encode('v599'), expiresAtMs: undefined });
-  t.deepEqual((await db.get('$bytes:\xff')).value, new Uint8Array([0, 0xfe]));
+  t.like(await db.get('k599'), { value: Buffer.from('v599'), expiresAtMs: undefined });
+  t.deepEqual((await db.get('$bytes:\xff')).value, Buffer.from([0, 0xfe]));
   t.true(Math.abs((await db.get('session')).expiresAtMs! - Date.now() - 3_600_000) < 120_000);
 
   t.regex((await copy(`${url}/1`)).out, /Nothing was copied.*list: 1/);

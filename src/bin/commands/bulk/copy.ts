@@ -80,7 +80,11 @@ async function fromRedis(address: string, options: CopyOptions, output: Output):
   const withDestination = async (run: (to: Client) => Promise<void>): Promise<void> => {
     if (options.to === undefined) return withClient(options, run, BULK_TIMEOUTS);
     const to = await connect({ url: options.to, ...BULK_TIMEOUTS });
-    await run(to).finally(() => to.close());
+    try {
+      await run(to);
+    } finally {
+      await to.close();
+    }
   };
   await copyFromRedis(address, withDestination, output);
   return EXIT.done;
