@@ -68,6 +68,11 @@ async function refuseData(id: string, folder: string): Promise<void> {
     throw invalidArgument(message, cause);
   });
   if (found.length === 0) return;
+  if (found.length === 1 && found[0] === 'lost+found')
+    throw invalidArgument(
+      `The data folder of node ${id}, ${folder}, is the root of a volume, which a restore cannot replace. Nothing was ` +
+        'changed. Set "folder" in the cluster file to a subfolder of it.',
+    );
   const message =
     `Node ${id} already has data in ${folder}. Nothing was changed. Restore into another folder with --cluster, ` +
     'or move this data away first.';
