@@ -1,7 +1,7 @@
 /**
  * Reads and writes the messages of a long-lived server call directly on its HTTP/2 stream. grpc-js still handles
  * headers, status, deadline and cancellation. Its per-message work (two copies, a promise, a pause and a wrapper
- * stream) would cost as much as HTTP/2 itself.
+ * stream) would cost as much as HTTP/2 itself. If the stream is not accessible, the public API is used.
  */
 import type { ServerHttp2Stream } from 'node:http2';
 import { Duplex } from 'node:stream';
@@ -9,8 +9,9 @@ import { Metadata } from '@grpc/grpc-js';
 import type { FrameCall } from './frame-stream.js';
 import { MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { MessageReader, withLength } from './message-framing.js';
+import { PublicCallMessages } from './public-call-messages.js';
 
-interface CallMessageEvents {
+export interface CallMessageEvents {
   received(message: Buffer): void;
   /** Called if the input is not a valid gRPC message. No further messages are delivered. */
   broken(why: unknown): void;
@@ -18,7 +19,22 @@ interface CallMessageEvents {
   ended(): void;
 }
 
-export class CallMessages {
+export interface CallMessages {
+  /** Calls `taken` after the stream has sent the message. */
+  write(message: Buffer, taken: () => void): void;
+  /** Pauses or resumes reading. A pause applies backpressure to the sender. */
+  pause(isPaused: boolean): void;
+  /** Discards all further input so that it does not block other calls on the connection. */
+  discard(): void;
+}
+
+/** Call this synchronously in the call handler, before grpc-js reads any data. */
+export function callMessages(call: FrameCall, events: CallMessageEvents): CallMessages {
+  const stream = streamBelow(call);
+  return stream === undefined ? new PublicCallMessages(call, events) : new DirectCallMessages(call, stream, events);
+}
+
+class DirectCallMessages implements CallMessages {
   readonly #call: FrameCall;
   readonly #stream: ServerHttp2Stream;
   /** Events that arrived while reading was paused. */
@@ -26,10 +42,9 @@ export class CallMessages {
   #isPaused = false;
   #isDiscarding = false;
 
-  /** Construct this synchronously in the call handler, before grpc-js reads any data. */
-  constructor(call: FrameCall, events: CallMessageEvents) {
+  constructor(call: FrameCall, stream: ServerHttp2Stream, events: CallMessageEvents) {
     this.#call = call;
-    this.#stream = streamBelow(call);
+    this.#stream = stream;
     const messages = new MessageReader(MESSAGE_BYTES_MAX, (message) => {
       if (this.#isPaused || this.#held.length > 0) this.#held.push(() => events.received(message));
       else events.received(message);
@@ -50,7 +65,6 @@ export class CallMessages {
     this.#stream.resume();
   }
 
-  /** Calls `taken` after the stream has sent the message. */
   write(message: Buffer, taken: () => void): void {
     const stream = this.#stream;
     if (stream.closed || !stream.writable) return;
@@ -58,7 +72,6 @@ export class CallMessages {
     stream.write(withLength(message), taken);
   }
 
-  /** Pauses or resumes reading. A pause applies backpressure to the sender. */
   pause(isPaused: boolean): void {
     if (isPaused === this.#isPaused || this.#isDiscarding) return;
     this.#isPaused = isPaused;
@@ -66,7 +79,6 @@ export class CallMessages {
     else process.nextTick(this.#resume);
   }
 
-  /** Discards all further input so that it does not block other calls on the connection. */
   discard(): void {
     this.pause(false);
     this.#isDiscarding = true;
@@ -79,11 +91,10 @@ export class CallMessages {
   };
 }
 
-/** Returns the call's HTTP/2 stream from grpc-js internals. The node bundle includes the tested grpc-js version. */
-function streamBelow(call: FrameCall): ServerHttp2Stream {
+/** Returns the call's HTTP/2 stream from a private field of grpc-js, or undefined if it is not as expected. */
+function streamBelow(call: FrameCall): ServerHttp2Stream | undefined {
   const stream = (call as { readonly call?: { readonly stream?: unknown } }).call?.stream;
-  if (stream instanceof Duplex) return stream as ServerHttp2Stream;
-  throw new Error(
-    'unsupported @grpc/grpc-js version: the HTTP/2 stream of a call was not found. Reinstall with npm ci',
-  );
+  // The one `data` listener is the message decoder of grpc-js, which DirectCallMessages replaces.
+  const isExpected = stream instanceof Duplex && 'respond' in stream && stream.listenerCount('data') === 1;
+  return isExpected ? (stream as ServerHttp2Stream) : undefined;
 }

@@ -1,5 +1,5 @@
 /** The server's end of a bidirectional gRPC stream that carries frames (batches of messages). */
-import { CallMessages } from './call-messages.js';
+import { callMessages, type CallMessages } from './call-messages.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
 import { FrameStream, type FrameCall } from './frame-stream.js';
@@ -46,7 +46,7 @@ export class ServerStream {
     this.#log = log;
     this.#events = events;
     this.#turns = turns;
-    this.#messages = new CallMessages(call, {
+    this.#messages = callMessages(call, {
       received: (frame) => this.#schedule((sinceMs) => this.#received(frame, sinceMs)),
       broken: (why) => this.#failed(why),
       ended: () =>

@@ -212,7 +212,7 @@ test('an oversized frame closes its stream without affecting other clients', asy
   call.write(encodeEcho([{ id: 1, key: 'k', value: new Uint8Array(5 * 1024 * 1024) }]));
   const { code, details } = await ending(call);
   t.is(code, status.RESOURCE_EXHAUSTED);
-  t.regex(details, /larger than the maximum/);
+  t.regex(details, /larger than (the maximum|max \()/);
   await stillServes(t, wire);
   raw.close();
   await wire.server.stop();
