@@ -14,6 +14,7 @@ const EXTENDED = [
   'test/adapters/disk/level-store.test.ts',
   'test/adapters/disk/level-table-check.test.ts',
   'test/adapters/grpc/fairness.test.ts',
+  'test/adapters/grpc/slow-dns.test.ts',
   'test/bench',
   'test/chaos/cassandra',
   'test/chaos/faults/after-membership-changes.test.ts',

@@ -48,6 +48,8 @@ export const ATTEMPT_TIMEOUT_MS = 1_000;
 export const BURST_CALLS = 100;
 export const TOTAL_TIMEOUT_MS = 5_000;
 export const CONNECT_TIMEOUT_MS = 2_000;
+/** How long a connection waits for a DNS look-up. Its connect timeout starts afterwards. */
+export const LOOKUP_TIMEOUT_MS = 30_000;
 export const RECONNECT_BACKOFF_MIN_MS = 100;
 export const RECONNECT_BACKOFF_MAX_MS = 2_000;
 /** Maximum interval between a client's connection attempts, so that a recovered node is in use again within 2 s. */

@@ -18,8 +18,11 @@ export interface ChangeListener {
    * current end if that position is no longer available.
    */
   page(page: ChangePage): void;
-  /** Called once when the stream ends, unless the listener closed it. */
-  ended(reason: Error): void;
+  /**
+   * Called once when the stream ends, unless the listener closed it. `isDrained` means that the server or a proxy
+   * asked for a new connection, so the stream can be reopened at once.
+   */
+  ended(reason: Error, isDrained?: boolean): void;
 }
 
 export interface Follower {

@@ -149,6 +149,8 @@ export interface LinkReceiver {
   up(end: LinkEnd): void;
   /** Called when an outgoing link closes. Its pending requests will get no reply. */
   down(peer: string, reason: string): void;
+  /** Returns a test of whether any request sent to the peer before this call still awaits its reply. */
+  outstanding(peer: string): () => boolean;
   /** Called for each reply on an outgoing link. */
   answered(from: ProcessId, position: number, frame: ReplyFrame): void;
   /** Called for each request on an incoming link. `respond` does nothing once that link has closed. */

@@ -56,6 +56,12 @@ export interface Pipe {
 }
 
 export interface PipeEvents {
+  /** Called if the stream must first wait for a DNS look-up, which has its own time limit. */
+  resolving?(): void;
+  /** Called when that look-up has ended. */
+  resolved?(): void;
+  /** Called when the server or a proxy asks the client to move to a new stream. This one keeps working. */
+  draining?(): void;
   opened(hello: Hello): void;
   /** Called when the node sends an updated handshake, such as after a policy or membership change. */
   changed(hello: Hello): void;

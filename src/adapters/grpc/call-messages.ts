@@ -6,27 +6,10 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Duplex } from 'node:stream';
 import { Metadata } from '@grpc/grpc-js';
-import type { FrameCall } from './frame-stream.js';
+import type { CallMessageEvents, CallMessages, FrameCall } from './frame-stream.js';
 import { MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { MessageReader, withLength } from './message-framing.js';
 import { PublicCallMessages } from './public-call-messages.js';
-
-export interface CallMessageEvents {
-  received(message: Buffer): void;
-  /** Called if the input is not a valid gRPC message. No further messages are delivered. */
-  broken(why: unknown): void;
-  /** Called when the client has finished sending. */
-  ended(): void;
-}
-
-export interface CallMessages {
-  /** Calls `taken` after the stream has sent the message. */
-  write(message: Buffer, taken: () => void): void;
-  /** Pauses or resumes reading. A pause applies backpressure to the sender. */
-  pause(isPaused: boolean): void;
-  /** Discards all further input so that it does not block other calls on the connection. */
-  discard(): void;
-}
 
 /** Call this synchronously in the call handler, before grpc-js reads any data. */
 export function callMessages(call: FrameCall, events: CallMessageEvents): CallMessages {

@@ -11,12 +11,17 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http2';
 import { status } from '@grpc/grpc-js';
-import { setRealImmediate } from '../system/real-timers.js';
+import { sharedLookup } from '../system/host-lookup.js';
+import { setRealImmediate, setRealTimer } from '../system/real-timers.js';
+import type { Timer } from '../../ports/clock.js';
 import { CodecError } from '../wire/codec-error.js';
 import { WIRE_VERSION_HEADER } from './frame-stream.js';
 import { FLOW_CONTROL_WINDOW_BYTES, KEEPALIVE_TIME_MS, MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { MessageReader, withLength } from './message-framing.js';
 import type { DialSettings } from './tls.js';
+
+/** GOAWAY is reported no sooner than this after connecting, or a proxy that always sends it would cause a busy loop. */
+const LIFETIME_MIN_MS = 250;
 
 /** A call's final status, with the same `code` and `details` fields as a grpc-js ServiceError. */
 class CallEnd extends Error {
@@ -43,29 +48,50 @@ export class GrpcClientSession {
   /** Set when the server's settings arrive. With TLS this means that it accepted the client certificate. */
   #isUp = false;
   #isPinged = false;
+  readonly #drainListeners = new Set<() => void>();
 
   constructor(address: string, { secure, authority, authorization }: DialSettings) {
     this.#authority = authority ?? address;
     this.#authorization = authorization === undefined ? {} : { authorization };
     this.#session = connect(`${secure === undefined ? 'http' : 'https'}://${address}`, {
       ...secure,
+      lookup: sharedLookup,
       settings: { enablePush: false, initialWindowSize: FLOW_CONTROL_WINDOW_BYTES },
       // Disable HTTP/2's session memory limit, because nodes and clients enforce their own limits on data in flight.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
     });
     const keepalive = setInterval(() => this.#ping(), KEEPALIVE_TIME_MS).unref();
+    let upMs = performance.now();
+    let drainTimer: Timer | undefined;
     this.#session.once('remoteSettings', () => {
+      upMs = performance.now();
       this.#isUp = true;
       this.#session.setLocalWindowSize(FLOW_CONTROL_WINDOW_BYTES);
     });
+    // After a GOAWAY with an error code, Node destroys the session, which cancels the timer.
+    this.#session.once('goaway', () => {
+      drainTimer = setRealTimer(Math.max(0, upMs + LIFETIME_MIN_MS - performance.now()), () => this.#drain());
+    });
     // Session errors are handled on the individual streams.
     this.#session.on('error', () => undefined);
-    this.#session.once('close', () => clearInterval(keepalive));
+    this.#session.once('close', () => {
+      clearInterval(keepalive);
+      drainTimer?.cancel();
+    });
   }
 
   /** False once the connection has ended or the server has sent GOAWAY. */
   get acceptsStreams(): boolean {
     return !this.#session.closed && !this.#session.destroyed;
+  }
+
+  /**
+   * Calls `listener` when the server asks with GOAWAY that the open streams move to another connection. They keep
+   * working until they are closed. Returns a function that removes the listener.
+   */
+  onDrain(listener: () => void): () => void {
+    this.#drainListeners.add(listener);
+    return () => void this.#drainListeners.delete(listener);
   }
 
   open(path: string, wireVersion: number, events: GrpcClientStreamEvents): GrpcClientStream {
@@ -90,6 +116,10 @@ export class GrpcClientSession {
    */
   close(): void {
     setRealImmediate(() => this.#session.destroy());
+  }
+
+  #drain(): void {
+    if (!this.#session.destroyed) for (const listener of this.#drainListeners) listener();
   }
 
   /** Sends a keepalive ping, which is the only way to detect a host that has disappeared. */

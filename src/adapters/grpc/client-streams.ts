@@ -21,6 +21,8 @@ interface DialOptions {
   readonly hello: (bulk: boolean) => Buffer;
   /** Handles one frame. Throwing closes both streams, with the error as the reason. */
   readonly received: (frame: Buffer) => void;
+  /** Called once if the server sends GOAWAY. The streams keep working, but should be replaced. */
+  readonly draining?: () => void;
   /** Called once when the streams end, unless `close` ended them. */
   readonly closed: (reason: FulcrumError) => void;
 }
@@ -37,6 +39,9 @@ export class ClientStreams {
     this.#options = options;
     const hellos = [options.hello(false), options.hello(true)] as const;
     this.#session = new GrpcClientSession(options.address, (options.dialling ?? PLAIN)(options.address));
+    this.#session.onDrain(() => {
+      if (!this.#isClosed) options.draining?.();
+    });
     this.#small = this.#open(hellos[0]);
     this.#bulk = this.#open(hellos[1]);
   }

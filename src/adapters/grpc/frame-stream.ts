@@ -55,6 +55,24 @@ interface FrameDuplex {
   write(frame: Buffer, taken: () => void): void;
 }
 
+export interface CallMessageEvents {
+  received(message: Buffer): void;
+  /** Called if the input is not a valid gRPC message. No further messages are delivered. */
+  broken(why: unknown): void;
+  /** Called when the client has finished sending. */
+  ended(): void;
+}
+
+/** Reads and writes the messages of a server call. */
+export interface CallMessages {
+  /** Calls `taken` after the stream has sent the message. */
+  write(message: Buffer, taken: () => void): void;
+  /** Pauses or resumes reading. A pause applies backpressure to the sender. */
+  pause(isPaused: boolean): void;
+  /** Discards all further input so that it does not block other calls on the connection. */
+  discard(): void;
+}
+
 export const PIPE_PATH = '/fulcrum.v1.Kv/Pipe';
 export const LINK_PATH = '/fulcrum.v1.Peer/Link';
 

@@ -14,7 +14,8 @@ import { RateLimitedLog } from './rate-limited-log.js';
 import type { FrameCall } from './frame-stream.js';
 import { InboundLinks } from './inbound-links.js';
 import { encodeRequestFrame } from '../wire/link-frames.js';
-import { OutboundLink, type LinkIdentity } from './outbound-link.js';
+import type { LinkIdentity } from './link-connection.js';
+import { OutboundLink } from './outbound-link.js';
 import { certificateProblem } from './peer-auth.js';
 import { createDialer, type Dialer } from './tls.js';
 

@@ -2,9 +2,11 @@
  * The SDK's transport: multiplexes requests to a node over long-lived bidirectional gRPC streams (the Kv.Pipe method).
  */
 import type { ProcessId } from '../../core/register/ballot.js';
+import { hostOf } from '../../core/cluster-file/address.js';
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../ports/pipe.js';
 import type { Credentials } from '../../ports/tls.js';
+import { requiredLookup } from '../system/host-lookup.js';
 import { CodecError } from '../wire/codec-error.js';
 import { ClientStreams } from './client-streams.js';
 import { inParts, requestBytes, valueBytes } from '../wire/frame-splitting.js';
@@ -50,10 +52,17 @@ class GrpcPipe implements Pipe {
       received: (frame) => {
         this.#received(frame);
       },
+      draining: () => events.draining?.(),
       closed: (reason) => {
         events.closed(reason);
       },
     });
+    const lookup = requiredLookup(hostOf(address));
+    if (lookup === undefined) return;
+    events.resolving?.();
+    // The connection shares this look-up and reports its failure.
+    const resolved = (): void => events.resolved?.();
+    lookup.then(resolved, resolved);
   }
 
   get queuedBytes(): number {

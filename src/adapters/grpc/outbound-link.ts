@@ -1,55 +1,42 @@
-/** This node's outgoing connection to one peer. It reconnects with backoff until the node stops. */
+/**
+ * This node's outgoing link to one peer. It reconnects with backoff until the node stops, and moves to a new connection
+ * without going down when a proxy drains the current one.
+ */
 import { exponentialBackoffMs } from '../../core/backoff.js';
-import { CONNECT_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
-import type { ProcessId } from '../../core/register/ballot.js';
-import type { Clock, Timer } from '../../ports/clock.js';
+import { RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
+import type { Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
-import type { LinkReceiver } from '../../ports/peers.js';
 import type { Random } from '../../ports/random.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { UNKNOWN_SOFTWARE_VERSION } from '../../core/wire-version.js';
-import { CodecError } from '../wire/codec-error.js';
-import { ClientStreams } from './client-streams.js';
-import { LINK_PATH } from './frame-stream.js';
 import { describeGrpcError } from './grpc-errors.js';
-import { encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
-import { decodeLinkReply } from '../wire/link-replies.js';
-import { PLAIN, type Dialer, tlsProblem } from './tls.js';
+import type { LinkHello } from '../wire/link-frames.js';
+import { LinkConnection, type LinkConnectionEvents, type LinkConnectionOptions } from './link-connection.js';
+import { PLAIN, tlsProblem } from './tls.js';
 
-/** The identity that this node sends in every link handshake. */
-export type LinkIdentity = Pick<LinkHello, 'cluster' | 'process' | 'epochs' | 'members' | 'log'>;
-
-interface OutboundLinkOptions {
-  readonly peer: string;
-  readonly address: string;
-  readonly dialling: Dialer;
-  /** The cluster secret for mutual authentication. Undefined if certificates are used. */
-  readonly secret: Uint8Array | undefined;
-  /** The highest wire version that this node supports. */
-  readonly wireVersion: number;
-  readonly identity: () => LinkIdentity;
-  readonly receiver: LinkReceiver;
-  readonly clock: Clock;
+interface OutboundLinkOptions extends LinkConnectionOptions {
   readonly random: Random;
   readonly log: Log;
 }
 
-type Phase =
-  | { readonly name: 'waiting'; readonly timer: Timer }
-  | { readonly name: 'dialling'; readonly streams: ClientStreams; readonly timer: Timer; greeted: boolean }
-  | { readonly name: 'up'; readonly streams: ClientStreams; readonly process: ProcessId }
-  | { readonly name: 'stopped' };
-
-const STOPPED: Phase = { name: 'stopped' };
+/** How often a replaced connection is checked for outstanding replies. */
+const DRAIN_POLL_MS = 100;
 
 export class OutboundLink {
   readonly #options: OutboundLinkOptions;
   #address: string;
-  #phase: Phase = STOPPED;
+  /** The open connection that carries new frames. */
+  #current: LinkConnection | undefined;
+  /** The connection that is being opened, or the backoff before it. */
+  #next: LinkConnection | undefined;
+  #backoff: Timer | undefined;
+  /** Replaced connections that stay open for their outstanding replies. */
+  readonly #retired = new Map<LinkConnection, { readonly isAwaited: () => boolean; readonly timer: Timer }>();
+  #isStarted = false;
   #links = 0;
   #failures = 0;
-  /** The last logged configuration problem, kept to suppress duplicate warnings. */
-  #lastWarning: string | undefined;
+  /** The problems logged since the link was last up, kept to suppress duplicate warnings. */
+  readonly #warnings = new Set<string>();
   #refusal: string | undefined;
   /** The peer's release and the negotiated wire version, from the last handshake. */
   edition = UNKNOWN_SOFTWARE_VERSION;
@@ -60,7 +47,7 @@ export class OutboundLink {
   }
 
   get isUp(): boolean {
-    return this.#phase.name === 'up';
+    return this.#current !== undefined;
   }
 
   /** The peer's reason for rejecting the link, or undefined if it has not rejected it. */
@@ -69,15 +56,16 @@ export class OutboundLink {
   }
 
   get queuedBytes(): number {
-    return this.#phase.name === 'up' ? this.#phase.streams.queuedBytes : 0;
+    return this.#current?.queuedBytes ?? 0;
   }
 
   /** Sends a frame, or drops it if the link is down. */
   send(frame: Buffer, bulk: boolean): void {
-    if (this.#phase.name === 'up') this.#phase.streams.send(frame, bulk);
+    this.#current?.send(frame, bulk);
   }
 
   start(): void {
+    this.#isStarted = true;
     this.#dial();
   }
 
@@ -89,76 +77,79 @@ export class OutboundLink {
 
   /** Closes the current connection and reconnects immediately. */
   reset(): void {
-    if (this.#phase.name === 'stopped') return;
+    if (!this.#isStarted) return;
     this.#drop('this node reset the connection');
     this.#failures = 0;
     this.#dial();
   }
 
   stop(): void {
+    this.#isStarted = false;
     this.#drop('this node is stopping');
   }
 
+  readonly #events: LinkConnectionEvents = {
+    opened: (connection, hello) => this.#opened(connection, hello),
+    draining: (connection) => {
+      if (connection === this.#current) this.#dial();
+    },
+    failed: (connection, reason, error) => this.#failed(connection, reason, error),
+    hindered: (problem) => this.#warnOnce(problem, problem),
+  };
+
   #dial(): void {
-    const { clock, identity, peer, dialling, secret, wireVersion } = this.#options;
+    this.#cancelDial();
+    if (!this.#isStarted) return;
     this.#links += 1;
-    const link = this.#links;
-    const streams: ClientStreams = new ClientStreams({
-      address: this.#address,
-      dialling,
-      path: LINK_PATH,
-      secret,
-      wireVersion,
-      hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, edition: UNKNOWN_SOFTWARE_VERSION }),
-      received: (frame) => {
-        this.#received(frame, streams);
-      },
-      closed: (reason) => {
-        this.#noteRefusal(reason);
-        this.#failed(reason.message);
-      },
-    });
-    const timer = clock.setTimer(CONNECT_TIMEOUT_MS, () => {
-      this.#failed(`the peer did not answer within ${CONNECT_TIMEOUT_MS} ms`);
-    });
-    this.#phase = { name: 'dialling', streams, timer, greeted: false };
+    this.#next = new LinkConnection({ ...this.#options, address: this.#address }, this.#links, this.#events);
   }
 
-  #received(bytes: Buffer, streams: ClientStreams): void {
-    const frame = decodeLinkReply(bytes);
-    if (frame.kind !== 'hello') {
-      if (this.#phase.name !== 'up') throw new CodecError('the peer sent a reply before its handshake');
-      return this.#options.receiver.answered(this.#phase.process, frame.position, frame.frame);
-    }
-    this.#check(frame.hello);
-    if (this.#phase.name !== 'dialling') return;
-    // The connection has two streams and frames can use either, so wait for the peer's handshake on both.
-    if (!this.#phase.greeted) return void (this.#phase.greeted = true);
-    this.#phase.timer.cancel();
-    this.#phase = { name: 'up', streams, process: frame.hello.process };
+  #cancelDial(): void {
+    this.#backoff?.cancel();
+    this.#next?.close();
+    this.#next = undefined;
+  }
+
+  #opened(connection: LinkConnection, hello: LinkHello): void {
+    const { peer, receiver, log } = this.#options;
+    const old = this.#current;
+    const isSameProcess = old?.hello?.process.incarnation === hello.process.incarnation;
+    this.#next = undefined;
+    if (!isSameProcess) this.#drop('the peer has restarted');
+    this.#current = connection;
     this.#failures = 0;
-    this.#lastWarning = undefined;
+    this.#warnings.clear();
     this.#refusal = undefined;
-    this.edition = frame.hello.edition;
-    this.#options.receiver.up(frame.hello);
+    this.edition = hello.edition;
+    if (!isSameProcess) return receiver.up(hello);
+    log.info({ peer, address: this.#address }, 'Moved the link to a new connection after GOAWAY');
+    this.#closeWhenAnswered(old, receiver.outstanding(peer));
   }
 
-  #check(hello: LinkHello): void {
-    const { cluster } = this.#options.identity();
-    if (hello.cluster !== cluster)
-      throw new CodecError(`the peer belongs to cluster ${hello.cluster}, but this node belongs to ${cluster}`);
-    if (hello.process.node !== this.#options.peer) {
-      throw new CodecError(`node ${hello.process.node} answers at the address of ${this.#options.peer}`);
-    }
+  #closeWhenAnswered(old: LinkConnection, isAwaited: () => boolean): void {
+    const timer = this.#options.clock.setTimer(DRAIN_POLL_MS, () => {
+      if (isAwaited()) return this.#closeWhenAnswered(old, isAwaited);
+      this.#retired.delete(old);
+      old.close();
+    });
+    this.#retired.set(old, { isAwaited, timer });
   }
 
-  #failed(reason: string): void {
-    this.#drop(reason);
+  #failed(connection: LinkConnection, reason: string, error: FulcrumError | undefined): void {
+    const { peer, log, clock, dialling } = this.#options;
+    const retired = this.#retired.get(connection);
+    retired?.timer.cancel();
+    this.#retired.delete(connection);
+    if (retired?.isAwaited() === false) return;
+    if (error !== undefined) this.#noteRefusal(error);
+    // If only the replacement failed, the draining connection stays in use.
+    if (connection === this.#next) this.#next = undefined;
+    else this.#drop(reason);
     const backoffMs = this.#nextBackoffMs();
-    const { peer, log, clock } = this.#options;
     log.debug({ peer, address: this.#address, reason, backoffMs }, 'The peer link is down; reconnecting');
-    this.#warnOnce(reason);
-    this.#phase = { name: 'waiting', timer: clock.setTimer(backoffMs, () => this.#dial()) };
+    const problem = (dialling === PLAIN ? undefined : tlsProblem(reason)) ?? this.#refusal;
+    if (problem !== undefined) this.#warnOnce(problem, reason);
+    if (this.#isStarted) this.#backoff = clock.setTimer(backoffMs, () => this.#dial());
   }
 
   #noteRefusal({ code, cause }: FulcrumError): void {
@@ -166,22 +157,26 @@ export class OutboundLink {
     this.#refusal = isRefused ? describeGrpcError(cause) : undefined;
   }
 
-  /** Warns once about a certificate problem or rejection, because retries alone will not fix it. */
-  #warnOnce(reason: string): void {
-    const { peer, dialling, log } = this.#options;
-    const problem = (dialling === PLAIN ? undefined : tlsProblem(reason)) ?? this.#refusal;
-    if (problem === undefined || problem === this.#lastWarning) return;
-    this.#lastWarning = problem;
+  /** Warns once about a problem that retries alone may not fix, such as DNS, a certificate or a rejection. */
+  #warnOnce(problem: string, reason: string): void {
+    const { peer, log } = this.#options;
+    if (this.#warnings.has(problem)) return;
+    this.#warnings.add(problem);
     log.warn({ peer, address: this.#address, reason }, `No link to ${peer}: ${problem}`);
   }
 
-  /** Tears down the peer connection and any pending connect timer. Reports the peer as down if it was connected. */
+  /** Closes every connection and cancels the backoff. Reports the peer as down if it was connected. */
   #drop(reason: string): void {
-    const phase = this.#phase;
-    this.#phase = STOPPED;
-    if (phase.name === 'waiting' || phase.name === 'dialling') phase.timer.cancel();
-    if (phase.name === 'dialling' || phase.name === 'up') phase.streams.close();
-    if (phase.name === 'up') this.#options.receiver.down(this.#options.peer, reason);
+    const current = this.#current;
+    this.#current = undefined;
+    this.#cancelDial();
+    for (const [connection, { timer }] of this.#retired) {
+      timer.cancel();
+      connection.close();
+    }
+    this.#retired.clear();
+    current?.close();
+    if (current !== undefined) this.#options.receiver.down(this.#options.peer, reason);
   }
 
   /** Returns an exponential backoff with 50% jitter, so peers do not reconnect in lockstep. */

@@ -1,6 +1,5 @@
 /** Reads and writes the messages of a server call through the public API of grpc-js, at a higher cost per message. */
-import type { CallMessageEvents, CallMessages } from './call-messages.js';
-import type { FrameCall } from './frame-stream.js';
+import type { CallMessageEvents, CallMessages, FrameCall } from './frame-stream.js';
 
 export class PublicCallMessages implements CallMessages {
   readonly #call: FrameCall;

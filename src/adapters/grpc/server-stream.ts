@@ -1,8 +1,8 @@
 /** The server's end of a bidirectional gRPC stream that carries frames (batches of messages). */
-import { callMessages, type CallMessages } from './call-messages.js';
+import { callMessages } from './call-messages.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
-import { FrameStream, type FrameCall } from './frame-stream.js';
+import { FrameStream, type CallMessages, type FrameCall } from './frame-stream.js';
 import { refusal, frameRefusal, type CallStatus } from './grpc-errors.js';
 import type { FairScheduler } from './fair-scheduler.js';
 

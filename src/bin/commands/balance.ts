@@ -1,5 +1,6 @@
 /** `fulcrum balance`: runs a TCP (layer 4) load balancer in front of a cluster. */
 import { Option, type Command } from 'commander';
+import { onSlowLookup, sharedLookup } from '../../adapters/system/host-lookup.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { parseAddress, formatAddress } from '../../core/cluster-file/address.js';
 import { L4_CONNECTIONS_MAX, L4_DRAIN_MS, L4_PORT } from '../../core/defaults.js';
@@ -68,8 +69,10 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
   const backends = await backendsOf(options);
   const isSecured = options.nodes === undefined && (await locateCluster(options)).topology.tls !== undefined;
   checkSecureBind('The balancer', options, isSecured, false);
+  reportSlowLookups(output);
   const starting = L4Balancer.start({
     ...{ host, port, strategy, backends, random: () => systemRandom.unit() },
+    lookup: sharedLookup,
     connectionsMax: options.maxConnections,
     onEvent: (event) => {
       if (output.json) output.event(event);
@@ -90,6 +93,17 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
   await balancer.stop(drain);
   const stats = balancer.stats();
   output.event({ event: 'stopped', stats }, ...stoppedLines(stats, output.style));
+}
+
+/** Reports the first slow DNS look-up of each host. */
+function reportSlowLookups(output: Output): void {
+  const reported = new Set<string>();
+  onSlowLookup((host, tookMs) => {
+    if (reported.has(host)) return;
+    reported.add(host);
+    if (output.json) output.event({ event: 'slowLookup', host, tookMs });
+    else output.note(`${output.noteStyle.warning('slow')}  the DNS look-up of ${host} took ${tookMs} ms`);
+  });
 }
 
 /** Polls the cluster file and updates the backends when the membership changes. */

@@ -19,7 +19,10 @@ export class InitialConnection {
   /** Resolves when the reachable nodes are connected. Rejects with UNAVAILABLE if none is reachable. */
   wait(): Promise<void> {
     return new Promise((resolve, reject) => {
-      const timer = this.clock.setTimer(CONNECT_TIMEOUT_MS, () => this.#giveUp());
+      const timer = this.clock.setTimer(CONNECT_TIMEOUT_MS, () => {
+        // An attempt that DNS has delayed ends by its own time limits, and then calls `check`.
+        if (!this.pipes().some((pipe) => pipe.isDelayedByLookup)) this.#giveUp();
+      });
       this.#waiter = { timer, resolve, reject };
     });
   }

@@ -19,7 +19,7 @@ import { isAuthFailure } from '../failures.js';
 import { CircuitBreaker, type BreakerChange, type CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
 import { LoadScore } from '../resilience/load-score.js';
 import type { Scored } from '../resilience/picker.js';
-import { PipeConnection, type ConnectionOwner, type ConnectionDeps } from './pipe-connection.js';
+import { NO_OWNER, PipeConnection, type ConnectionOwner, type ConnectionDeps } from './pipe-connection.js';
 
 export interface NodeChannelDeps extends ConnectionDeps {
   readonly random: Random;
@@ -72,6 +72,10 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   readonly #deps: NodeChannelDeps;
   readonly #owner: NodeChannelOwner;
   #connection: PipeConnection | undefined;
+  /** The connection that is being opened to replace a draining one. */
+  #successor: PipeConnection | undefined;
+  /** Replaced connections that still have calls in flight. */
+  readonly #retired = new Set<PipeConnection>();
   #open = false;
   #failures = 0;
   #startedMs = 0;
@@ -101,6 +105,11 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     return this.#open;
   }
 
+  /** Whether the first connection attempt is still running and has had to wait for a DNS look-up. */
+  get isDelayedByLookup(): boolean {
+    return !this.tried && this.#connection?.neededLookup === true;
+  }
+
   get ready(): boolean {
     return this.#open && this.#connection!.ready;
   }
@@ -124,6 +133,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
 
   beat(awakeMs: number): void {
     this.#connection?.beat(awakeMs);
+    for (const connection of this.#retired) connection.beat(awakeMs);
   }
 
   score(nowMs: number): number {
@@ -155,8 +165,14 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#connection.start(this.address, this.tried ? PIPE_RECONNECT_MAX_MS : CONNECT_TIMEOUT_MS);
   }
 
-  /** Closes the connection and stops reconnecting. */
+  /** Closes all connections and stops reconnecting. */
   stop(reason: Error): void {
+    this.leave(reason);
+    for (const connection of this.#retired) connection.close(reason);
+  }
+
+  /** Like `stop`, but lets the calls on replaced connections finish. */
+  leave(reason: Error): void {
     this.#stopped = true;
     this.#reopening?.cancel();
     this.#connection?.close(reason);
@@ -173,6 +189,27 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
 
   forget(attempt: Attempt): void {
     this.#connection?.forget(attempt);
+    if (this.#retired.size > 0) for (const connection of this.#retired) connection.forget(attempt);
+  }
+
+  /**
+   * Opens a new connection while calls keep using the draining one. If that fails, the node counts as disconnected, so
+   * that a proxy that is shutting down loses its clients.
+   */
+  draining(): void {
+    const successor = new PipeConnection(this.#deps, {
+      ...NO_OWNER,
+      opened: (hello, exchange) => {
+        this.#replaceWith(successor);
+        this.opened(hello, exchange);
+      },
+      closed: (reason) => {
+        this.#replaceWith(successor);
+        this.closed(reason);
+      },
+    });
+    this.#successor = successor;
+    successor.start(this.address, CONNECT_TIMEOUT_MS);
   }
 
   opened(hello: Hello, exchange: ClockExchange): void {
@@ -202,6 +239,9 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   closed(reason: Error): void {
     this.tried = true;
     this.problem = reason;
+    this.#successor?.handOver(NO_OWNER);
+    this.#successor?.close(reason);
+    this.#successor = undefined;
     if (this.#open) this.#startedMs = this.#lostMs = this.#deps.clock.monotonicMs();
     this.#open = false;
     if (!this.#stopped) this.#reopening = this.#deps.clock.setTimer(this.#pauseMs(), () => this.start());
@@ -219,6 +259,16 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
 
   timed(exchange: ClockExchange): void {
     this.#owner.timed(this, exchange);
+  }
+
+  #replaceWith(successor: PipeConnection): void {
+    const old = this.#connection!;
+    this.#connection = successor;
+    this.#successor = undefined;
+    successor.handOver(this);
+    this.#retired.add(old);
+    old.handOver({ ...NO_OWNER, closed: () => void this.#retired.delete(old) });
+    old.closeWhenIdle();
   }
 
   #onBreakerChange({ from, to, atMs }: BreakerChange): void {

@@ -295,7 +295,7 @@ export class NodePool implements NodeChannelOwner {
   #remove(pipe: NodeChannel, reason: string): void {
     this.#pipes.splice(this.#pipes.indexOf(pipe), 1);
     if (pipe.id !== undefined && this.#byId.get(pipe.id) === pipe) this.#byId.delete(pipe.id);
-    pipe.stop(new Error(reason));
+    pipe.leave(new Error(reason));
     this.#homes.clear();
     this.breakerChanged();
   }

@@ -32,7 +32,23 @@ export interface ConnectionOwner {
   heardAgain(): void;
   /** Called with a sample of the node's clock, taken from a reply. */
   timed(exchange: ClockExchange): void;
+  /** Called when the open stream should be replaced, because the server or a proxy is draining it. */
+  draining(): void;
 }
+
+/** An owner that ignores every event. */
+export const NO_OWNER: ConnectionOwner = {
+  opened: ignore,
+  changed: ignore,
+  heard: ignore,
+  closed: ignore,
+  silent: ignore,
+  heardAgain: ignore,
+  timed: ignore,
+  draining: ignore,
+};
+
+function ignore(): void {}
 
 export class PipeConnection implements PipeEvents {
   readonly #unanswered = new IdTable<Attempt>();
@@ -46,18 +62,20 @@ export class PipeConnection implements PipeEvents {
   readonly #silence = new LivenessTracker();
   /** True while a heartbeat ping is unanswered. */
   #isPingPending = false;
+  #timeoutMs = 0;
+  #neededLookup = false;
+  #wantsDrain = false;
+  #closesWhenIdle = false;
 
   constructor(
     private readonly parts: ConnectionDeps,
-    private readonly owner: ConnectionOwner,
+    private owner: ConnectionOwner,
   ) {}
 
   start(address: string, timeoutMs: number): void {
-    const { transport, clock, client } = this.parts;
-    this.#startedMs = clock.monotonicMs();
-    this.#connectTimer = clock.setTimer(timeoutMs, () => {
-      if (this.#phase === 'opening') this.close(new Error(`the node did not answer within ${timeoutMs} ms`));
-    });
+    const { transport, client } = this.parts;
+    this.#timeoutMs = timeoutMs;
+    this.#startConnectTimer();
     try {
       this.#pipe = transport.open(address, client, this);
     } catch (error) {
@@ -65,6 +83,22 @@ export class PipeConnection implements PipeEvents {
     }
     // `transport.open` may have reported a failure synchronously.
     if (this.#hasEnded()) this.#pipe?.close();
+  }
+
+  /** Whether opening the stream had to wait for a DNS look-up. */
+  get neededLookup(): boolean {
+    return this.#neededLookup;
+  }
+
+  /** Reports all further events to another owner. */
+  handOver(owner: ConnectionOwner): void {
+    this.owner = owner;
+  }
+
+  /** Closes the stream as soon as no attempt is queued or unanswered. */
+  closeWhenIdle(): void {
+    this.#closesWhenIdle = true;
+    this.#closeIfIdle();
   }
 
   /** Whether the stream is open and its send queue is below the backpressure limit. */
@@ -106,6 +140,7 @@ export class PipeConnection implements PipeEvents {
 
   forget(attempt: Attempt): void {
     if (this.#unanswered.get(attempt.id) === attempt) this.#unanswered.delete(attempt.id);
+    this.#closeIfIdle();
   }
 
   close(reason: Error): void {
@@ -114,11 +149,26 @@ export class PipeConnection implements PipeEvents {
     this.#pipe?.close();
   }
 
+  resolving(): void {
+    this.#neededLookup = true;
+    this.#connectTimer?.cancel();
+  }
+
+  resolved(): void {
+    if (this.#phase === 'opening') this.#startConnectTimer();
+  }
+
+  draining(): void {
+    this.#wantsDrain = true;
+    if (this.#phase === 'open') this.owner.draining();
+  }
+
   opened(hello: Hello): void {
     if (this.#phase !== 'opening') return;
     this.#phase = 'open';
     this.#connectTimer?.cancel();
     this.owner.opened(hello, this.#exchange(this.#startedMs, hello.clock));
+    if (this.#wantsDrain) this.draining();
   }
 
   changed(hello: Hello): void {
@@ -137,6 +187,7 @@ export class PipeConnection implements PipeEvents {
       this.#unanswered.delete(id);
       this.parts.sink.replied(attempt, reply);
     }
+    this.#closeIfIdle();
   }
 
   echoed(): void {
@@ -167,7 +218,21 @@ export class PipeConnection implements PipeEvents {
     if (batch.length > 0) this.#transmit(this.#pipe, batch, nowMs);
     if (batch.length === queue.length) return;
     for (const attempt of queue) if (nowMs >= attempt.call.deadlineMs) this.parts.sink.expired(attempt);
+    this.#closeIfIdle();
   };
+
+  #startConnectTimer(): void {
+    const { clock } = this.parts;
+    this.#startedMs = clock.monotonicMs();
+    this.#connectTimer = clock.setTimer(this.#timeoutMs, () => {
+      if (this.#phase === 'opening') this.close(new Error(`the node did not answer within ${this.#timeoutMs} ms`));
+    });
+  }
+
+  #closeIfIdle(): void {
+    if (this.#closesWhenIdle && this.#queue.length === 0 && this.#unanswered.size === 0)
+      this.close(new Error('the connection was drained'));
+  }
 
   #transmit(pipe: Pipe, batch: readonly Attempt[], sentMs: number): void {
     for (const attempt of batch) {

@@ -96,6 +96,7 @@ export class ChangeStreams {
     // streams.
     const unreachable = members
       .filter(({ id, pipe }) => !this.#isOpen(id) && (pipe?.open !== true || this.#routes.hasFailed(id)))
+      .filter(({ pipe }) => pipe?.isDelayedByLookup !== true)
       .map(({ id }) => id);
     const hasTooFew = unreachable.length > 0 && !this.#meetsMajorities((node) => !unreachable.includes(node));
     for (const member of members) {
@@ -160,8 +161,12 @@ export class ChangeStreams {
         this.#routes.opened(node, address);
         this.#opened(node, page);
       },
-      ended: (reason) => {
+      ended: (reason, isDrained) => {
         if (!isCurrent()) return;
+        if (isDrained === true) {
+          this.#leave(node);
+          return this.#follow(node, address);
+        }
         this.#lastError = reason;
         if (stream.isOpen) this.#leave(node);
         else this.#failed(node);

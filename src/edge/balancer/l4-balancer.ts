@@ -1,10 +1,11 @@
 /** Layer 4 load balancer: forwards TCP connections to healthy nodes without inspecting the traffic. */
-import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { createServer, type AddressInfo, type LookupFunction, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress } from '../../core/cluster-file/address.js';
 import { L4_CHECK_PERIOD_MS, L4_CONNECT_TIMEOUT_MS, L4_CONNECTIONS_MAX } from '../../core/defaults.js';
 import { L4Node, type L4Backend, type L4NodeStats, type L4Bytes } from './l4-node.js';
 import { checkNode } from './l4-checks.js';
+import type { L4DialOptions } from './l4-dial.js';
 import { healthAfter, type L4CheckResult } from './l4-health.js';
 import { listen } from '../http-server.js';
 import { pickNode, type L4Strategy } from './l4-strategy.js';
@@ -21,8 +22,10 @@ export interface L4Options {
   readonly connectionsMax?: number | undefined;
   /** Interval between health checks of a node, 250 ms by default. */
   readonly checkPeriodMs?: number | undefined;
-  /** Timeout of a health check or connection attempt, 500 ms by default. */
+  /** Timeout of a health check or connection attempt, 500 ms by default. It excludes the DNS look-up. */
   readonly timeoutMs?: number | undefined;
+  /** Resolves the nodes' host names. Defaults to `dns.lookup`. */
+  readonly lookup?: LookupFunction | undefined;
   /** Called after each health change, membership change or accept failure. Must not throw. */
   readonly onEvent?: ((event: L4Event) => void) | undefined;
   /** Returns a uniform random number in [0, 1). */
@@ -148,10 +151,14 @@ export class L4Balancer {
     await closed;
   }
 
+  get #dialOptions(): L4DialOptions {
+    return { timeoutMs: this.options.timeoutMs ?? L4_CONNECT_TIMEOUT_MS, lookup: this.options.lookup };
+  }
+
   /** Runs one health check and schedules the next, until the node is removed or the balancer stops. */
   async #check(node: L4Node): Promise<void> {
-    const { checkPeriodMs = L4_CHECK_PERIOD_MS, timeoutMs = L4_CONNECT_TIMEOUT_MS } = this.options;
-    const finding = await checkNode(node.backend, () => node.health.kind === 'down', timeoutMs);
+    const { checkPeriodMs = L4_CHECK_PERIOD_MS } = this.options;
+    const finding = await checkNode(node.backend, () => node.health.kind === 'down', this.#dialOptions);
     if (this.#checks.signal.aborted || !node.isMember) return;
     if (finding !== undefined) this.#updateHealth(node, finding);
     sleep(checkPeriodMs, undefined, { signal: this.#checks.signal }).then(
@@ -182,7 +189,7 @@ export class L4Balancer {
     for (let node = this.#pick(client, tried); node !== undefined; node = this.#pick(client, tried)) {
       if (tried.size > 0) this.#retried += 1;
       tried.add(node);
-      const dialled = await node.dial(this.options.timeoutMs ?? L4_CONNECT_TIMEOUT_MS);
+      const dialled = await node.dial(this.#dialOptions);
       if (dialled.kind === 'failed') {
         if (dialled.finding !== undefined) this.#updateHealth(node, dialled.finding);
       } else if (node.isUp && !client.destroyed) {

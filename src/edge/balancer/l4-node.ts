@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { L4_KEEPALIVE_MS } from '../../core/defaults.js';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
-import { dialNode, type L4DialResult } from './l4-dial.js';
+import { dialNode, type L4DialOptions, type L4DialResult } from './l4-dial.js';
 import { UNCHECKED, type L4Health } from './l4-health.js';
 import type { L4Candidate } from './l4-strategy.js';
 
@@ -68,9 +68,9 @@ export class L4Node implements L4Candidate {
   }
 
   /** Opens a connection to the node. Never rejects. */
-  async dial(timeoutMs: number): Promise<L4DialResult> {
+  async dial(options: L4DialOptions): Promise<L4DialResult> {
     this.#dialling += 1;
-    const dialled = await dialNode(this.backend.address, timeoutMs);
+    const dialled = await dialNode(this.backend.address, options);
     this.#dialling -= 1;
     if (dialled.kind === 'failed') this.#failed += 1;
     return dialled;

@@ -32,6 +32,15 @@ export class InFlightFrames {
     if (awaited?.isDone === true) this.#drop(frame.to);
   }
 
+  /** Returns a test of whether the peer still owes a reply to any frame sent before this call. */
+  outstanding(peer: string): () => boolean {
+    const last = this.#last;
+    return () => {
+      for (const [id, awaited] of this.#all()) if (id <= last && awaited.awaits(peer)) return true;
+      return false;
+    };
+  }
+
   /** Fails all outstanding messages to this peer as unreachable. */
   lost(peer: string): void {
     for (const [id, awaited] of this.#all()) {

@@ -240,6 +240,10 @@ export class PeerLinks implements LinkReceiver {
     this.#sent.lost(id);
   }
 
+  outstanding(id: string): () => boolean {
+    return this.#sent.outstanding(id);
+  }
+
   answered(from: ProcessId, position: number, frame: ReplyFrame): void {
     const id = from.node;
     const peer = this.#peers.get(id);

@@ -57,6 +57,10 @@ export class PendingReplies {
     return this.#owing.size === 0;
   }
 
+  awaits(peer: string): boolean {
+    return this.#owing.has(peer);
+  }
+
   /** Delivers the same reply for every message that the peer has not answered yet. */
   answerAll(peer: string, reply: PeerAnswer): void {
     const owing = this.#owing.get(peer);
@@ -138,6 +142,10 @@ export class PendingFrameAcks {
 
   get isDone(): boolean {
     return this.#owing.size === 0;
+  }
+
+  awaits(peer: string): boolean {
+    return this.#owing.has(peer);
   }
 
   deliver(peer: string, frame: AnswerFrame): void {

@@ -55,6 +55,8 @@ export class LinkNode implements LinkReceiver {
   answer: ((frame: RequestFrame | Heartbeat) => ReplyFrame) | undefined;
   /** The durable WAL positions that peers have reported. */
   readonly positions: number[] = [];
+  /** Whether the node claims that its earlier requests are still unanswered. */
+  isAwaitingReplies = false;
   members = MEMBERS;
   edition: SoftwareVersion = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
   secret = SECRET;
@@ -119,6 +121,10 @@ export class LinkNode implements LinkReceiver {
 
   down(_peer: string, reason: string): void {
     this.downs.push(reason);
+  }
+
+  outstanding(): () => boolean {
+    return () => this.isAwaitingReplies;
   }
 
   answered(_from: ProcessId, position: number, frame: ReplyFrame): void {

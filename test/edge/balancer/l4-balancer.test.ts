@@ -84,7 +84,7 @@ test('simultaneous connections are spread evenly', async (t) => {
 test('pending connection attempts count towards the load of a node', async (t) => {
   const { backend } = await startNode(t, 'n1', echoUpperCase);
   const node = new L4Node(backend, 0);
-  const dialled = Promise.all([node.dial(NEVER_MS), node.dial(NEVER_MS)]);
+  const dialled = Promise.all([node.dial({ timeoutMs: NEVER_MS }), node.dial({ timeoutMs: NEVER_MS })]);
   t.is(node.connections, 2);
   for (const one of await dialled) if (one.kind === 'connected') one.socket.destroy();
   t.is(node.connections, 0);
@@ -100,7 +100,7 @@ test('data sent before a node closes still reaches a slow client', async (t) => 
   const client = accepted[0]!;
   // Fill the kernel buffer, so that further data queues in this process.
   while (client.writableLength === 0) client.write(Buffer.alloc(4_096, '.'));
-  const dialled = await dialNode(node.backend.address, NEVER_MS);
+  const dialled = await dialNode(node.backend.address, { timeoutMs: NEVER_MS });
   if (dialled.kind === 'failed') return t.fail(dialled.finding?.reason);
   const passed = new Promise((resolve) => new L4Relay(client, dialled.socket, resolve));
   t.true(await waitUntil(() => dialled.socket.closed, DEADLINE_MS));

@@ -21,6 +21,7 @@ import { answeredError, fromGrpc } from '../grpc-errors.js';
 import { CLIENT_OPTIONS } from '../grpc-options.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { createDialer } from '../tls.js';
+import { afterLookup, channelTarget } from './channel-target.js';
 
 /** Admin methods that may change state, so a lost response leaves their outcome unknown. */
 const INDEFINITE_METHODS: readonly Method[] = ['Conflicts', 'ChangeMembers', 'ChangeUser'];
@@ -37,7 +38,7 @@ export class AdminClient implements AdminCalls {
     const { credentials: channel, options } = createDialer(credentials)(address);
     this.#address = address;
     this.#codec = codec;
-    this.#dial = () => new Client(address, channel, { ...CLIENT_OPTIONS, ...options });
+    this.#dial = () => new Client(channelTarget(address), channel, { ...CLIENT_OPTIONS, ...options });
     this.#client = this.#dial();
   }
 
@@ -50,6 +51,10 @@ export class AdminClient implements AdminCalls {
     timeoutMs: number,
     hear: (step: PolicyStep) => void = () => undefined,
   ): Promise<PolicyStep> {
+    return this.#whenResolved(() => this.#changePolicy(policy, timeoutMs, hear));
+  }
+
+  #changePolicy(policy: Policy, timeoutMs: number, hear: (step: PolicyStep) => void): Promise<PolicyStep> {
     const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['ChangePolicy']!;
     const deadline = Date.now() + timeoutMs;
     const stream: ClientReadableStream<PolicyStep> = this.#connection().makeServerStreamRequest(
@@ -108,7 +113,19 @@ export class AdminClient implements AdminCalls {
     return this.#client;
   }
 
+  #whenResolved<T>(call: () => Promise<T>): Promise<T> {
+    return afterLookup(this.#address, () => {
+      if (this.#client.getChannel().getConnectivityState(false) !== connectivityState.SHUTDOWN) return call();
+      const message = `The connection to ${this.#address} is closed. Nothing was sent.`;
+      return Promise.reject(new FulcrumError({ code: 'UNAVAILABLE', message, definite: true, retryable: false }));
+    });
+  }
+
   #ask<T>(method: Method, request: object, timeoutMs: number): Promise<T> {
+    return this.#whenResolved(() => this.#call(method, request, timeoutMs));
+  }
+
+  #call<T>(method: Method, request: object, timeoutMs: number): Promise<T> {
     const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE[method]!;
     return new Promise((resolve, reject) => {
       const answered = (error: ServiceError | null, reply: T | undefined): void => {

@@ -6,6 +6,7 @@ import type { Credentials } from '../../../ports/tls.js';
 import { fromGrpc, describeGrpcError } from '../grpc-errors.js';
 import { CHAOS_SERVICE } from '../grpc-services.js';
 import { createDialer } from '../tls.js';
+import { afterLookup, channelTarget } from './channel-target.js';
 
 const CALL_TIMEOUT_MS = 5_000;
 
@@ -18,7 +19,7 @@ function call(
 ): Promise<ChaosState> {
   const { path, requestSerialize, responseDeserialize } = CHAOS_SERVICE[method]!;
   const { credentials: channel, options } = createDialer(credentials)(address);
-  const client = new Client(address, channel, options);
+  const client = new Client(channelTarget(address), channel, options);
   return new Promise<ChaosState>((resolve, reject) => {
     client.makeUnaryRequest(
       path,
@@ -45,13 +46,13 @@ function refusedBy(address: string, error: ServiceError): FulcrumError {
 }
 
 export function chaosState(address: string, credentials?: Credentials): Promise<ChaosState> {
-  return call(address, 'State', {}, credentials);
+  return afterLookup(address, () => call(address, 'State', {}, credentials));
 }
 
 export function setClock(address: string, fault: ClockFault, credentials?: Credentials): Promise<ChaosState> {
-  return call(address, 'SetClock', fault, credentials);
+  return afterLookup(address, () => call(address, 'SetClock', fault, credentials));
 }
 
 export function setDisk(address: string, fault: DiskFault, credentials?: Credentials): Promise<ChaosState> {
-  return call(address, 'SetDisk', fault, credentials);
+  return afterLookup(address, () => call(address, 'SetDisk', fault, credentials));
 }

@@ -1,14 +1,15 @@
 /** Subscribes to one node's live statistics through Admin.Watch. */
-import { Client } from '@grpc/grpc-js';
+import { Client, connectivityState } from '@grpc/grpc-js';
 import type { FulcrumError } from '../../../core/errors.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
 import { fromGrpc } from '../grpc-errors.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { PLAIN, type Dialer } from '../tls.js';
+import { channelTarget } from './channel-target.js';
 
 export interface NodeWatcher {
   onSample(sample: LiveSample): void;
-  /** Called when the stream ends. `reason` is undefined if the node closed it normally. */
+  /** Called when the stream ends. `reason` is undefined if the node closed it normally or sent GOAWAY. */
   onEnd(reason: FulcrumError | undefined): void;
 }
 
@@ -16,7 +17,7 @@ export interface NodeWatcher {
 export function watchNode(address: string, watcher: NodeWatcher, dialling: Dialer = PLAIN): () => void {
   const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['Watch']!;
   const { credentials: channel, options } = dialling(address);
-  const client = new Client(address, channel, options);
+  const client = new Client(channelTarget(address), channel, options);
   const deserialize = responseDeserialize as (bytes: Buffer) => LiveSample;
   const call = client.makeServerStreamRequest<object, LiveSample>(path, requestSerialize, deserialize, {});
   let isOver = false;
@@ -29,6 +30,8 @@ export function watchNode(address: string, watcher: NodeWatcher, dialling: Diale
   };
   call.on('data', (sample: LiveSample) => {
     if (!isOver) watcher.onSample(sample);
+    // After GOAWAY the channel leaves READY while the call continues. End the call, so that the connection can drain.
+    if (client.getChannel().getConnectivityState(false) !== connectivityState.READY) end(true);
   });
   call.on('error', (error) => end(true, fromGrpc(error, address, true)));
   call.on('end', () => end(true));

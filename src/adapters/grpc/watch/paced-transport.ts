@@ -31,9 +31,9 @@ export function paced(transport: ChangeTransport): ChangeTransport {
           release();
           listener.page(page);
         },
-        ended: (reason) => {
+        ended: (reason, isDrained) => {
           release();
-          listener.ended(reason);
+          listener.ended(reason, isDrained);
         },
       };
       queue.waiting.add(open);

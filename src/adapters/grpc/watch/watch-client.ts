@@ -30,12 +30,13 @@ export class GrpcChangeTransport implements ChangeTransport {
     const asked = { from: range.from, to: range.to, log: since?.log ?? '', position: since?.position ?? 0 };
     let isOpen = false;
     let isOver = false;
-    const end = (reason?: Error): void => {
+    const end = (reason?: Error, isDrained = false): void => {
       if (isOver) return;
       isOver = true;
+      stopListening();
       call.cancel();
       this.#pool.release(connection);
-      if (reason !== undefined) listener.ended(reason);
+      if (reason !== undefined) listener.ended(reason, isDrained);
     };
     const call = connection.session.open(path, WIRE_VERSION_MAX, {
       received: (message) => {
@@ -54,6 +55,9 @@ export class GrpcChangeTransport implements ChangeTransport {
         end(isStarting ? new Error('the node is starting') : fromGrpc(error, address, true));
       },
     });
+    const stopListening = connection.session.onDrain(() =>
+      end(new Error(`${address} is draining the connection`), true),
+    );
     call.writeLast(requestSerialize(asked));
     return () => end();
   }
