@@ -292,7 +292,7 @@ export function parseJson(text: string): Json {
 /** Maximum depth of JSON text. A tag such as "$map" takes up to three levels for one level of the value. */
 export const JSON_NESTING_MAX = 4 * NESTING_MAX;
 /** Maximum number of arrays, objects and commas. A stored byte takes at most three of them. */
-const JSON_PARTS_MAX = 4 * VALUE_BYTES_MAX;
+export const JSON_PARTS_MAX = 4 * VALUE_BYTES_MAX;
 
 /** Refuses text that no storable value has, before JSON.parse spends seconds and gigabytes on it. */
 function checkStructure(text: string): void {

@@ -6,7 +6,7 @@
 import { isUtf8 } from 'node:buffer';
 import { Tokenizer, TokenParser, TokenType, type ParsedTokenInfo } from '@streamparser/json';
 import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
-import { JSON_NESTING_MAX } from '../../core/json-value.js';
+import { JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/json-value.js';
 import { LINE_BYTES_MAX } from '../ndjson.js';
 import { parseRecord } from './etcd.js';
 import type { Chunks } from './input.js';
@@ -32,6 +32,8 @@ class RecordSplitter {
   #length = 0;
   #endsInEscape = false;
   #depth = 0;
+  /** Arrays, objects and commas since the end of the last record. */
+  #parts = 0;
   /** The depth at which the next value is a record, or undefined outside the "kvs" of an etcd response. */
   #recordDepth: number | undefined;
   /** The offset of the record that is being read. */
@@ -97,6 +99,8 @@ class RecordSplitter {
     if (this.#start === undefined) this.#between(info, opens, closes);
     if (opens) this.#depth += 1;
     if (closes) this.#depth -= 1;
+    if (opens || token === TokenType.COMMA) this.#parts += 1;
+    if (this.#parts > JSON_PARTS_MAX) throw invalidArgument('it has too many elements for one value');
     if (this.#depth > JSON_NESTING_MAX) throw invalidArgument(`it is nested more than ${JSON_NESTING_MAX} deep`);
     if (this.#start !== undefined && this.#depth === this.#recordDepth) this.#cut(this.#start, offset + 1);
   }
@@ -126,6 +130,7 @@ class RecordSplitter {
     const bytes = kept.subarray(start - this.#keptFrom, end - this.#keptFrom);
     this.#kept = [kept.subarray(end - this.#keptFrom)];
     this.#keptFrom = end;
+    this.#parts = 0;
     this.#start = undefined;
     this.#found.push({
       number: (this.#count += 1),

@@ -128,6 +128,7 @@ test('every reader refuses endless compressed input at its limit', async (t) => 
   for (const [start, filler, message] of [
     ['{"key":"', 'x', /longer than 64 MiB/],
     ['[{"key":"', 'x', /longer than 64 MiB/],
+    ['[{"key":[', '0,', /too many elements/],
     ['[{"key":', '[', /nested more than 1024/],
     ['key,value\na,"', 'x', /longer than 4 MiB/],
     [NDJSON, '\n', /blank lines/],
