@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { Receipt } from '../../core/receipt.js';
-import type { CommandCall, Command } from './commands/command.js';
+import { arityError, keyPositions, type CommandCall, type Command } from './commands/command.js';
 import { unsupportedCommand } from './commands/unsupported.js';
 import { commandNamed } from './commands/command-table.js';
 import type { ServerContext } from './server-context.js';
@@ -13,8 +13,6 @@ import { CommandReader, ProtocolError, type ReaderLimits } from './resp/command-
 import { ErrorReply, type RespReply } from './resp/reply.js';
 import type { ReplyWriter } from './resp/reply-writer.js';
 import { CommandArgs } from './resp/command-args.js';
-import type { Tracking } from './pubsub/tracking.js';
-import { keyIn } from './rules/key-names.js';
 import type { RedisSession } from './session.js';
 import type { QueuedCommand } from './transaction.js';
 
@@ -268,14 +266,11 @@ export class Connection {
 }
 
 /** Checks authentication, arity and MULTI restrictions. Returns undefined if the command may run or be queued. */
-function refusalOf(
-  { name, arity, isOpen, amidMulti }: Command,
-  words: CommandArgs,
-  session: RedisSession,
-): ErrorReply | undefined {
+function refusalOf(command: Command, words: CommandArgs, session: RedisSession): ErrorReply | undefined {
+  const { name, isOpen, amidMulti } = command;
   if (!session.isIn && isOpen !== true) return NO_AUTH;
-  if (arity < 0 ? words.count < -arity : words.count !== arity)
-    return new ErrorReply(`ERR wrong number of arguments for '${name.toLowerCase()}' command`);
+  const wrongArity = arityError(command, words);
+  if (wrongArity !== undefined) return wrongArity;
   if (session.transaction !== undefined && amidMulti === 'refused')
     return new ErrorReply(`ERR ${name} is not allowed between MULTI and EXEC`);
   return undefined;
@@ -284,7 +279,8 @@ function refusalOf(
 function carryOut(pending: Pending): RespReply | Promise<RespReply> {
   const { words, session } = pending;
   const command = pending.command!;
-  if (session.tracking !== undefined && command.isWrite !== true) noteReads(session.tracking, command, words);
+  if (session.tracking !== undefined && command.isWrite !== true)
+    for (const at of keyPositions(command, words)) session.tracking.reads(session.storedKey(words, at));
   return command.run(pending);
 }
 
@@ -304,13 +300,6 @@ function kept(pending: Pending): QueuedCommand {
       }
     },
   };
-}
-
-function noteReads(tracking: Tracking, { keys }: Command, words: CommandArgs): void {
-  if (keys === undefined) return;
-  const [first, last, step] = keys;
-  const end = last < 0 ? words.count + last : last;
-  for (let at = first; at <= end; at += step) tracking.reads(keyIn(words, at));
 }
 
 function isBarrier({ isAlone, keys }: Command, words: CommandArgs): boolean {

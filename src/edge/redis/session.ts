@@ -5,7 +5,9 @@ import { NO_AUTH } from './error-replies.js';
 import type { KeyChangeFeed } from './pubsub/key-change-feed.js';
 import type { Subscriptions } from './pubsub/subscriptions.js';
 import type { Tracking } from './pubsub/tracking.js';
+import type { CommandArgs } from './resp/command-args.js';
 import { ErrorReply, type Protocol, type RespReply } from './resp/reply.js';
+import { keyIn } from './rules/key-names.js';
 import type { KeyQueues, KeyStore } from './store/key-queues.js';
 import type { Transaction } from './transaction.js';
 
@@ -68,6 +70,11 @@ export class RedisSession {
 
   get turns(): KeyQueues {
     return this.#entered.turns;
+  }
+
+  /** Returns the stored key for the Redis key at `index` of a command's arguments. */
+  storedKey(words: CommandArgs, index: number): string {
+    return keyIn(words, index);
   }
 
   /** Resolves once the change feed is active. */

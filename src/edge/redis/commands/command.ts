@@ -1,9 +1,10 @@
 /** Types and helpers for defining Redis commands. */
 import type { Receipt } from '../../../core/receipt.js';
 import type { ServerContext } from '../server-context.js';
-import type { RespReply } from '../resp/reply.js';
+import { ErrorReply, type RespReply } from '../resp/reply.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import type { RedisSession } from '../session.js';
+import type { Edit, KnownValue } from '../store/read-modify-write.js';
 
 export interface CommandCall {
   readonly words: CommandArgs;
@@ -20,6 +21,9 @@ export interface CommandCall {
    */
   result: { readonly receipt: Receipt } | undefined;
 }
+
+/** Parses a command into its effect on one key, resolving TTLs against `nowMs`. Throws if an argument is invalid. */
+export type EditParser = (words: CommandArgs, nowMs: number) => Edit;
 
 export interface Command {
   readonly name: string;
@@ -39,18 +43,62 @@ export interface Command {
    * it is queued.
    */
   readonly amidMulti?: 'atOnce' | 'refused';
+  /** The command's effect if it names one distinct key. Transactions and scripts combine these into one write. */
+  readonly edit?: EditParser;
   /** Executes the command. A thrown error becomes an error reply. */
   readonly run: (call: CommandCall) => RespReply | Promise<RespReply>;
 }
 
-/** Defines a read-only command on a single key. */
-export function readCommand(name: string, arity: number, summary: string, run: Command['run']): Command {
-  return { name, arity, keys: [1, 1, 1], summary, run };
+/** Defines a read-only command on a single key. By default it reads the key and replies as `edit` does. */
+export function readCommand(
+  name: string,
+  arity: number,
+  summary: string,
+  edit: EditParser,
+  run?: Command['run'],
+): Command {
+  return { name, arity, keys: [1, 1, 1], summary, edit, run: run ?? ((call) => inspect(call, edit)) };
 }
 
-/** Defines a write command on a single key. */
-export function writeCommand(name: string, arity: number, summary: string, run: Command['run']): Command {
-  return { ...readCommand(name, arity, summary, run), isWrite: true };
+/** Defines a write command on a single key. By default it applies `edit` as an atomic read-modify-write. */
+export function writeCommand(
+  name: string,
+  arity: number,
+  summary: string,
+  edit: EditParser,
+  run?: Command['run'],
+): Command {
+  const applyEdit = (call: CommandCall): Promise<RespReply> => change(call, edit(call.words, call.endpoint.nowMs()));
+  return { ...readCommand(name, arity, summary, edit, run ?? applyEdit), isWrite: true };
+}
+
+/** Applies an atomic read-modify-write to the command's first key. */
+export async function change(call: CommandCall, how: Edit, guess?: KnownValue): Promise<RespReply> {
+  const { words, session } = call;
+  return recordReceipt(call, await session.turns.change(session.storedKey(words, 1), how, session.level, guess)).reply;
+}
+
+async function inspect(call: CommandCall, parse: EditParser): Promise<RespReply> {
+  const { words, session, endpoint } = call;
+  const edit = parse(words, endpoint.nowMs());
+  const read = await session.turns.read(session.storedKey(words, 1), session.level);
+  const { found, value, expiresAtMs } = recordReceipt(call, read);
+  return edit(found ? { value, expiresAtMs } : null, endpoint.nowMs()).reply;
+}
+
+/** The argument positions of a command's keys. */
+export function keyPositions({ keys }: Command, words: CommandArgs): number[] {
+  if (keys === undefined) return [];
+  const [first, last, step] = keys;
+  const positions: number[] = [];
+  for (let at = first; at <= (last < 0 ? words.count + last : last); at += step) positions.push(at);
+  return positions;
+}
+
+/** Returns the error for a wrong number of arguments, or undefined if the number is right. */
+export function arityError({ name, arity }: Command, words: CommandArgs): ErrorReply | undefined {
+  if (arity < 0 ? words.count >= -arity : words.count === arity) return undefined;
+  return new ErrorReply(`ERR wrong number of arguments for '${name.toLowerCase()}' command`);
 }
 
 /**

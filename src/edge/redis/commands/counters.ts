@@ -9,48 +9,48 @@ import {
   parseInt64,
 } from '../rules/numbers.js';
 import { changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
-import { ErrorReply, type RespReply } from '../resp/reply.js';
-import type { ExpiringValue } from '../store/read-modify-write.js';
-import { writeCommand, type Command, type CommandCall } from './command.js';
-import { change } from './strings.js';
+import type { CommandArgs } from '../resp/command-args.js';
+import { ErrorReply } from '../resp/reply.js';
+import type { Edit, ExpiringValue } from '../store/read-modify-write.js';
+import { writeCommand, type Command } from './command.js';
 
 const OVERFLOW = new ErrorReply('ERR increment or decrement would overflow');
 
 export const COUNTERS: readonly Command[] = [
-  writeCommand('INCR', 2, 'Increments a value by one.', (call) => add(call, 1n)),
-  writeCommand('DECR', 2, 'Decrements a value by one.', (call) => add(call, -1n)),
-  writeCommand('INCRBY', 3, 'Increments a value by an integer.', (call) => add(call, amountIn(call))),
-  writeCommand('DECRBY', 3, 'Decrements a value by an integer.', (call) => add(call, -amountIn(call))),
+  writeCommand('INCR', 2, 'Increments a value by one.', () => add(1n)),
+  writeCommand('DECR', 2, 'Decrements a value by one.', () => add(-1n)),
+  writeCommand('INCRBY', 3, 'Increments a value by an integer.', (words) => add(amountIn(words))),
+  writeCommand('DECRBY', 3, 'Decrements a value by an integer.', (words) => add(-amountIn(words))),
   writeCommand('INCRBYFLOAT', 3, 'Increments a value by a floating-point number.', addDecimal),
 ];
 
-function amountIn({ words }: CommandCall): bigint {
+function amountIn(words: CommandArgs): bigint {
   const amount = parseInt64(words.text(2));
   if (amount === undefined) throw NOT_AN_INTEGER;
   return amount;
 }
 
-function add(call: CommandCall, amount: bigint): Promise<RespReply> {
-  return change(call, (held) => {
+function add(amount: bigint): Edit {
+  return (held) => {
     const before = held === null ? 0n : parseInt64(textOf(held));
     if (before === undefined) throw NOT_AN_INTEGER;
     const sum = before + amount;
     if (!isInt64(sum)) throw OVERFLOW;
     return { reply: sum, next: counted(held, sum.toString()) };
-  });
+  };
 }
 
-function addDecimal(call: CommandCall): Promise<RespReply> {
-  const amount = parseDecimal(call.words.text(2));
+function addDecimal(words: CommandArgs): Edit {
+  const amount = parseDecimal(words.text(2));
   if (amount === undefined) throw NOT_A_NUMBER;
-  return change(call, (held) => {
+  return (held) => {
     const before = held === null ? 0 : parseDecimal(textOf(held));
     if (before === undefined) throw NOT_A_NUMBER;
     const sum = decimalSum(before, amount);
     if (!Number.isFinite(sum)) throw new ErrorReply('ERR increment would produce NaN or Infinity');
     const text = decimalText(sum);
     return { reply: text, next: counted(held, text) };
-  });
+  };
 }
 
 function textOf({ value }: ExpiringValue): string {

@@ -1,12 +1,12 @@
 /** Generic key commands: existence, deletion and expiry. */
 import type { GetResult } from '../../../client/results.js';
 import { parseConditions, EXPIRY_UNITS, mayExpireAt, timeOf, type ExpiryUnit } from '../rules/expiry-rules.js';
-import { keyIn } from '../rules/key-names.js';
 import { parseSafeInteger } from '../rules/numbers.js';
+import type { CommandArgs } from '../resp/command-args.js';
 import { Status, type RespReply } from '../resp/reply.js';
-import { readCommand, recordReceipt, writeCommand, type Command, type CommandCall } from './command.js';
+import type { Edit } from '../store/read-modify-write.js';
+import { readCommand, writeCommand, type Command, type CommandCall } from './command.js';
 import { forEach } from './multi-key.js';
-import { change, readValue } from './strings.js';
 
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
@@ -18,11 +18,19 @@ export const KEYS: readonly Command[] = [
     keys: [1, -1, 1],
     isWrite: true,
     summary: 'Deletes one or more keys, not atomically.',
+    edit: delOneKey,
     run: del,
   },
-  { name: 'UNLINK', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Alias of DEL.', run: del },
-  { name: 'EXISTS', arity: -2, keys: [1, -1, 1], summary: 'Counts how many of the keys exist.', run: exists },
-  { name: 'TOUCH', arity: -2, keys: [1, -1, 1], summary: 'Alias of EXISTS.', run: exists },
+  { name: 'UNLINK', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Alias of DEL.', edit: delOneKey, run: del },
+  {
+    name: 'EXISTS',
+    arity: -2,
+    keys: [1, -1, 1],
+    summary: 'Counts how many of the keys exist.',
+    edit: existsOneKey,
+    run: exists,
+  },
+  { name: 'TOUCH', arity: -2, keys: [1, -1, 1], summary: 'Alias of EXISTS.', edit: existsOneKey, run: exists },
   readCommand('TYPE', 2, 'Returns the type of a key: "string", or "none" if the key does not exist.', type),
   expiring('EXPIRE', 'Sets the TTL in seconds.', 'EX'),
   expiring('PEXPIRE', 'Sets the TTL in milliseconds.', 'PX'),
@@ -50,44 +58,50 @@ async function exists(call: CommandCall): Promise<RespReply> {
   return (await forEach(call, keysOf(call), read)).filter(({ found }) => found).length;
 }
 
-function keysOf({ words }: CommandCall): string[] {
-  return Array.from({ length: words.count - 1 }, (_, index) => keyIn(words, index + 1));
+function keysOf({ words, session }: CommandCall): string[] {
+  return Array.from({ length: words.count - 1 }, (_, index) => session.storedKey(words, index + 1));
 }
 
-async function type(call: CommandCall): Promise<RespReply> {
-  return new Status(recordReceipt(call, await readValue(call)).found ? 'string' : 'none');
+function delOneKey(): Edit {
+  return (held) => ({ reply: held === null ? 0 : 1, next: null });
+}
+
+function existsOneKey(words: CommandArgs): Edit {
+  return (held) => ({ reply: held === null ? 0 : words.count - 1, next: held });
+}
+
+function type(): Edit {
+  return (held) => ({ reply: new Status(held === null ? 'none' : 'string'), next: held });
 }
 
 function expiring(name: string, summary: string, unitName: string): Command {
   const unit = EXPIRY_UNITS.get(unitName)!;
-  return writeCommand(name, -3, summary, (call) => expire(call, unit));
+  return writeCommand(name, -3, summary, (words, nowMs) => expire(words, unit, nowMs));
 }
 
-function expire(call: CommandCall, unit: ExpiryUnit): Promise<RespReply> {
-  const { words, endpoint } = call;
-  const atMs = timeOf(parseSafeInteger(words.text(2)), unit, endpoint.nowMs(), words.name(0).toLowerCase());
+function expire(words: CommandArgs, unit: ExpiryUnit, nowMs: number): Edit {
   const names = Array.from({ length: words.count - 3 }, (_, index) => words.name(index + 3));
   const conditions = parseConditions(names);
-  return change(call, (held) =>
+  const atMs = timeOf(parseSafeInteger(words.text(2)), unit, nowMs, words.name(0).toLowerCase());
+  return (held) =>
     held !== null && mayExpireAt(atMs, held.expiresAtMs, conditions)
       ? { reply: 1, next: { value: held.value, expiresAtMs: atMs } }
-      : { reply: 0, next: held },
-  );
+      : { reply: 0, next: held };
 }
 
-function persist(call: CommandCall): Promise<RespReply> {
-  return change(call, (held) =>
+function persist(): Edit {
+  return (held) =>
     held?.expiresAtMs === undefined
       ? { reply: 0, next: held }
-      : { reply: 1, next: { value: held.value, expiresAtMs: undefined } },
-  );
+      : { reply: 1, next: { value: held.value, expiresAtMs: undefined } };
 }
 
 function ttlCommand(name: string, summary: string, tell: (leftMs: number, atMs: number) => number): Command {
-  const run = async (call: CommandCall): Promise<RespReply> => {
-    const { found, expiresAtMs } = recordReceipt(call, await readValue(call));
-    if (!found) return NO_KEY;
-    return expiresAtMs === undefined ? NO_EXPIRY : tell(Math.max(0, expiresAtMs - call.endpoint.nowMs()), expiresAtMs);
+  const edit: Edit = (held, nowMs) => {
+    if (held === null) return { reply: NO_KEY, next: held };
+    const { expiresAtMs } = held;
+    const reply = expiresAtMs === undefined ? NO_EXPIRY : tell(Math.max(0, expiresAtMs - nowMs), expiresAtMs);
+    return { reply, next: held };
   };
-  return readCommand(name, 2, summary, run);
+  return readCommand(name, 2, summary, () => edit);
 }

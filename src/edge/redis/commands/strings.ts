@@ -3,36 +3,52 @@ import { isUtf8 } from 'node:buffer';
 import { valueProblem } from '../../../core/limits.js';
 import type { GetResult } from '../../../client/results.js';
 import { EXPIRY_UNITS, parseExpiry, type NewExpiry } from '../rules/expiry-rules.js';
-import { keyIn } from '../rules/key-names.js';
 import { parseSafeInteger } from '../rules/numbers.js';
-import { parseSetOptions, SYNTAX, type SetOptions } from '../rules/set-options.js';
+import { parseSetOptions, PLAIN, SYNTAX, type SetOptions } from '../rules/set-options.js';
 import { bytesOfValue, changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
+import type { CommandArgs } from '../resp/command-args.js';
 import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { Edit, ExpiringValue, KnownValue } from '../store/read-modify-write.js';
 import type { KeyRead } from '../store/key-queues.js';
-import { readCommand, recordReceipt, writeCommand, type Command, type CommandCall } from './command.js';
+import { change, readCommand, writeCommand, type Command, type CommandCall } from './command.js';
 import { forEach } from './multi-key.js';
 
 const NO_VALUE = Buffer.alloc(0);
 const ABSENT: KnownValue = { held: null, version: 'absent' };
+const UNPAIRED = new ErrorReply("ERR wrong number of arguments for 'mset' command");
+const READ: Edit = (held) => ({ reply: bytesOrNull(held), next: held });
+
+type OptionsParser = (words: CommandArgs, nowMs: number) => SetOptions;
 
 export const STRINGS: readonly Command[] = [
-  readCommand('GET', 2, 'Returns the value of a key.', get),
-  writeCommand('SET', -3, 'Sets the value of a key, with an optional condition and expiry.', set),
-  writeCommand('SETNX', 3, 'Sets a key only if it does not exist.', setnx),
-  writeCommand('SETEX', 4, 'Sets a key with a TTL in seconds.', (call) => setFor(call, 'EX')),
-  writeCommand('PSETEX', 4, 'Sets a key with a TTL in milliseconds.', (call) => setFor(call, 'PX')),
-  writeCommand('GETSET', 3, 'Sets a key and returns its previous value.', getset),
+  readCommand('GET', 2, 'Returns the value of a key.', () => READ, get),
+  setCommand('SET', -3, 'Sets the value of a key, with an optional condition and expiry.', 2, parseSetOptions),
+  writeCommand('SETNX', 3, 'Sets a key only if it does not exist.', setnx, (call) =>
+    change(call, setnx(call.words), ABSENT),
+  ),
+  setCommand('SETEX', 4, 'Sets a key with a TTL in seconds.', 3, withTtl('EX')),
+  setCommand('PSETEX', 4, 'Sets a key with a TTL in milliseconds.', 3, withTtl('PX')),
+  setCommand('GETSET', 3, 'Sets a key and returns its previous value.', 2, () => ({ ...PLAIN, get: true })),
   writeCommand('GETDEL', 2, 'Returns a value and deletes the key.', getdel),
   writeCommand('DELIFEQ', 3, 'Deletes a key only if its value equals the argument.', delifeq),
-  writeCommand('GETEX', -2, 'Returns a value and sets its expiry.', getex),
-  { name: 'MGET', arity: -2, keys: [1, -1, 1], summary: 'Reads several keys, not atomically.', run: mget },
+  writeCommand('GETEX', -2, 'Returns a value and sets its expiry.', getex, (call) =>
+    call.words.count === 2 ? get(call) : change(call, getex(call.words, call.endpoint.nowMs())),
+  ),
+  {
+    name: 'MGET',
+    arity: -2,
+    keys: [1, -1, 1],
+    summary: 'Reads several keys, not atomically.',
+    edit: mgetOneKey,
+    run: mget,
+  },
   {
     name: 'MSET',
     arity: -3,
     keys: [1, -1, 2],
     isWrite: true,
     summary: 'Writes several keys, not atomically.',
+    edit: msetOneKey,
     run: mset,
   },
   writeCommand('APPEND', 3, 'Adds to the end of a value.', append),
@@ -42,20 +58,10 @@ export const STRINGS: readonly Command[] = [
   writeCommand('SETRANGE', 4, 'Overwrites part of a value.', setrange),
 ];
 
-/** Applies an atomic read-modify-write to the command's first key. */
-export async function change(call: CommandCall, how: Edit, guess?: KnownValue): Promise<RespReply> {
-  const { words, session } = call;
-  return recordReceipt(call, await session.turns.change(keyIn(words, 1), how, session.level, guess)).reply;
-}
-
-export function readValue({ words, session }: CommandCall): Promise<GetResult> {
-  return session.turns.read(keyIn(words, 1), session.level);
-}
-
 function get(call: CommandCall): RespReply | Promise<RespReply> {
   const { words, session } = call;
   const { turns, level } = session;
-  const key = keyIn(words, 1);
+  const key = session.storedKey(words, 1);
   const held = turns.held(key, level);
   return held === undefined ? turns.read(key, level).then((result) => given(call, result)) : given(call, held);
 }
@@ -65,19 +71,23 @@ function given(call: CommandCall, result: KeyRead): RespReply {
   return result.found ? bytesOfValue(result.value) : null;
 }
 
-function set(call: CommandCall): Promise<RespReply> {
-  const { words, endpoint } = call;
-  return store(call, words.bytes(2), parseSetOptions(words, endpoint.nowMs()));
+/** Defines a variant of SET whose value is the argument at `valueAt`. */
+function setCommand(name: string, arity: number, summary: string, valueAt: number, optionsOf: OptionsParser): Command {
+  return writeCommand(
+    name,
+    arity,
+    summary,
+    (words, nowMs) => replacing(words.bytes(valueAt), optionsOf(words, nowMs)),
+    (call) => store(call, call.words.bytes(valueAt), optionsOf(call.words, call.endpoint.nowMs())),
+  );
 }
 
 function store(call: CommandCall, value: Uint8Array, options: SetOptions): Promise<RespReply> {
   const { words, session, endpoint } = call;
   const { condition, get: isAsked, expiry } = options;
-  if (condition !== undefined || isAsked || expiry === 'keep') {
-    checkSize(value);
+  if (condition !== undefined || isAsked || expiry === 'keep')
     return change(call, replacing(value, options), condition === 'absent' ? ABSENT : undefined);
-  }
-  const key = keyIn(words, 1);
+  const key = session.storedKey(words, 1);
   const ttlMs = expiry === 'never' ? undefined : Math.ceil(expiry.atMs - endpoint.nowMs());
   const done =
     ttlMs !== undefined && ttlMs <= 0
@@ -90,6 +100,7 @@ function store(call: CommandCall, value: Uint8Array, options: SetOptions): Promi
 }
 
 function replacing(value: Uint8Array, { condition, get: isAsked, expiry }: SetOptions): Edit {
+  checkSize(value);
   return (held) => {
     const isDone = holds(held, condition);
     const before = held === null || !isAsked ? null : bytesOfValue(held.value);
@@ -108,47 +119,55 @@ function expiring(value: unknown, expiry: NewExpiry, before: ExpiringValue | nul
   return { value, expiresAtMs: expiry === 'never' ? undefined : expiry.atMs };
 }
 
-async function setnx(call: CommandCall): Promise<RespReply> {
-  const options: SetOptions = { condition: 'absent', get: false, expiry: 'never' };
-  return (await store(call, call.words.bytes(2), options)) === null ? 0 : 1;
+function setnx(words: CommandArgs): Edit {
+  const set = replacing(words.bytes(2), PLAIN);
+  return (held, nowMs) => (held === null ? { reply: 1, next: set(held, nowMs).next } : { reply: 0, next: held });
 }
 
-function setFor(call: CommandCall, unit: 'EX' | 'PX'): Promise<RespReply> {
-  const { words, endpoint } = call;
-  const expiry = parseExpiry(words.text(2), EXPIRY_UNITS.get(unit)!, endpoint.nowMs(), words.name(0).toLowerCase());
-  return store(call, words.bytes(3), { condition: undefined, get: false, expiry });
+function withTtl(unit: 'EX' | 'PX'): OptionsParser {
+  return (words, nowMs) => ({
+    ...PLAIN,
+    expiry: parseExpiry(words.text(2), EXPIRY_UNITS.get(unit)!, nowMs, words.name(0).toLowerCase()),
+  });
 }
 
-function getset(call: CommandCall): Promise<RespReply> {
-  return store(call, call.words.bytes(2), { condition: undefined, get: true, expiry: 'never' });
+function getdel(): Edit {
+  return (held) => ({ reply: bytesOrNull(held), next: null });
 }
 
-function getdel(call: CommandCall): Promise<RespReply> {
-  return change(call, (held) => ({ reply: held === null ? null : bytesOfValue(held.value), next: null }));
+function delifeq(words: CommandArgs): Edit {
+  const expected = words.bytes(2);
+  return (held) => (holds(held, expected) ? { reply: 1, next: null } : { reply: 0, next: held });
 }
 
-function delifeq(call: CommandCall): Promise<RespReply> {
-  const expected = call.words.bytes(2);
-  return change(call, (held) => (holds(held, expected) ? { reply: 1, next: null } : { reply: 0, next: held }));
-}
-
-function getex(call: CommandCall): RespReply | Promise<RespReply> {
-  const { words, endpoint } = call;
-  if (words.count === 2) return get(call);
+function getex(words: CommandArgs, nowMs: number): Edit {
+  if (words.count === 2) return READ;
   const name = words.name(2);
   const unit = EXPIRY_UNITS.get(name);
   if (words.count !== (unit === undefined ? 3 : 4) || (unit === undefined && name !== 'PERSIST')) throw SYNTAX;
-  const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, endpoint.nowMs(), 'getex');
-  return change(call, (held) =>
-    held === null
-      ? { reply: null, next: null }
-      : { reply: bytesOfValue(held.value), next: expiring(held.value, expiry, held) },
-  );
+  const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, nowMs, 'getex');
+  return (held) => ({ reply: bytesOrNull(held), next: held && expiring(held.value, expiry, held) });
+}
+
+function bytesOrNull(held: ExpiringValue | null): Uint8Array | null {
+  return held && bytesOfValue(held.value);
+}
+
+function mgetOneKey(words: CommandArgs): Edit {
+  return (held) => {
+    const bytes = bytesOrNull(held);
+    return { reply: Array.from({ length: words.count - 1 }, () => bytes), next: held };
+  };
+}
+
+function msetOneKey(words: CommandArgs): Edit {
+  if (words.count % 2 === 0) throw UNPAIRED;
+  return replacing(words.bytes(words.count - 1), PLAIN);
 }
 
 async function mget(call: CommandCall): Promise<RespReply> {
   const { words, session } = call;
-  const keys = Array.from({ length: words.count - 1 }, (_, index) => keyIn(words, index + 1));
+  const keys = Array.from({ length: words.count - 1 }, (_, index) => session.storedKey(words, index + 1));
   const read = async (key: string): Promise<{ bytes: Uint8Array | null; receipt: GetResult['receipt'] }> => {
     const { found, value, receipt } = await session.turns.read(key, session.level);
     return { bytes: found ? bytesOfValue(value) : null, receipt };
@@ -158,41 +177,40 @@ async function mget(call: CommandCall): Promise<RespReply> {
 
 async function mset(call: CommandCall): Promise<RespReply> {
   const { words, session } = call;
-  if (words.count % 2 === 0) throw new ErrorReply("ERR wrong number of arguments for 'mset' command");
+  if (words.count % 2 === 0) throw UNPAIRED;
   const places = Array.from({ length: (words.count - 1) / 2 }, (_, index) => 1 + index * 2);
   await forEach(call, places, (at) =>
-    session.turns.put(keyIn(words, at), { value: words.bytes(at + 1), ttlMs: undefined }, session.level),
+    session.turns.put(session.storedKey(words, at), { value: words.bytes(at + 1), ttlMs: undefined }, session.level),
   );
   return OK;
 }
 
-function append(call: CommandCall): Promise<RespReply> {
-  const more = call.words.bytes(2);
-  return change(call, (held) => {
+function append(words: CommandArgs): Edit {
+  const more = words.bytes(2);
+  return (held) => {
     const bytes = Buffer.concat([bytesToChange(held), more]);
     return { reply: bytes.length, next: changed(held, bytes) };
-  });
+  };
 }
 
-async function strlen(call: CommandCall): Promise<RespReply> {
-  const { found, value } = recordReceipt(call, await readValue(call));
-  return found ? bytesOfValue(value).length : 0;
+function strlen(): Edit {
+  return (held) => ({ reply: bytesOrNull(held)?.length ?? 0, next: held });
 }
 
-async function getrange(call: CommandCall): Promise<RespReply> {
-  const [from, to] = [parseSafeInteger(call.words.text(2)), parseSafeInteger(call.words.text(3))];
-  const { found, value } = recordReceipt(call, await readValue(call));
-  const bytes = found ? bytesOfValue(value) : NO_VALUE;
-  const at = (place: number): number => (place < 0 ? Math.max(0, bytes.length + place) : place);
-  return to < 0 && bytes.length + to < 0 ? NO_VALUE : bytes.subarray(at(from), at(to) + 1);
+function getrange(words: CommandArgs): Edit {
+  const [from, to] = [parseSafeInteger(words.text(2)), parseSafeInteger(words.text(3))];
+  return (held) => {
+    const bytes = bytesOrNull(held) ?? NO_VALUE;
+    const at = (place: number): number => (place < 0 ? Math.max(0, bytes.length + place) : place);
+    return { reply: to < 0 && bytes.length + to < 0 ? NO_VALUE : bytes.subarray(at(from), at(to) + 1), next: held };
+  };
 }
 
-function setrange(call: CommandCall): Promise<RespReply> {
-  const { words } = call;
+function setrange(words: CommandArgs): Edit {
   const at = parseSafeInteger(words.text(2));
   const part = words.bytes(3);
   if (at < 0) throw new ErrorReply('ERR offset is out of range');
-  return change(call, (held) => {
+  return (held) => {
     const before = bytesToChange(held);
     if (part.length === 0) return { reply: before.length, next: held };
     const length = Math.max(before.length, at + part.length);
@@ -201,7 +219,7 @@ function setrange(call: CommandCall): Promise<RespReply> {
     bytes.set(before);
     bytes.set(part, at);
     return { reply: length, next: changed(held, bytes) };
-  });
+  };
 }
 
 function bytesToChange(held: ExpiringValue | null): Uint8Array {

@@ -11,7 +11,7 @@ export interface SetOptions {
   readonly expiry: NewExpiry;
 }
 
-const PLAIN: SetOptions = { condition: undefined, get: false, expiry: 'never' };
+export const PLAIN: SetOptions = { condition: undefined, get: false, expiry: 'never' };
 
 export const SYNTAX = new ErrorReply('ERR syntax error');
 

@@ -12,7 +12,13 @@ import type { Random } from '../../../ports/random.js';
 import { RecentKeys } from './recent-keys.js';
 import { resolveUnknownOutcome } from './unknown-outcomes.js';
 import { retryTransient } from './transient-retry.js';
-import { applyChanges, type EditResult, type Edit, type KnownValue, type WaitingEdit } from './read-modify-write.js';
+import {
+  applyChanges,
+  type EditResult,
+  type AsyncEdit,
+  type KnownValue,
+  type WaitingEdit,
+} from './read-modify-write.js';
 
 /** The part of the SDK client that the Redis endpoint uses. */
 export type KeyStore = Pick<
@@ -134,7 +140,7 @@ export class KeyQueues {
    * Queues a read-modify-write. It needs consensus under every policy, so the level is at least QUORUM. `guess` is the
    * key's likely current value; a correct guess saves a read.
    */
-  change(key: string, change: Edit, asked: RequestedLevel, guess?: KnownValue): Promise<EditResult> {
+  change(key: string, change: AsyncEdit, asked: RequestedLevel, guess?: KnownValue): Promise<EditResult> {
     const level = asked === 'ALL' ? 'ALL' : 'QUORUM';
     return new Promise((resolve, reject) => {
       const before = this.#last.get(key);

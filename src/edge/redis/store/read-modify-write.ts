@@ -28,13 +28,16 @@ export type Edit = (
   nowMs: number,
 ) => { readonly reply: RespReply; readonly next: ExpiringValue | null };
 
+/** An edit that may finish later. The key's queue waits for it, and it runs again after a conflict. */
+export type AsyncEdit = (...given: Parameters<Edit>) => ReturnType<Edit> | Promise<ReturnType<Edit>>;
+
 export interface EditResult {
   readonly reply: RespReply;
   readonly receipt: Receipt;
 }
 
 export interface WaitingEdit {
-  readonly change: Edit;
+  readonly change: AsyncEdit;
   readonly resolve: (answered: EditResult) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -102,7 +105,7 @@ class ReadModifyWrite {
    */
   async #try(standing: KnownValue, read?: Receipt): Promise<KnownValue | undefined> {
     const nowMs = this.#nowMs();
-    const { answers, held } = applied(this.plan.waiting, standing.held, nowMs);
+    const { answers, held } = await applied(this.plan.waiting, standing.held, nowMs);
     const isUnchanged = held === standing.held;
     if (isUnchanged && read === undefined) return undefined;
     const written = isUnchanged ? { version: standing.version, receipt: read } : await this.#write(standing, held);
@@ -157,20 +160,30 @@ class ReadModifyWrite {
 }
 
 /** Applies the edits in order. An edit that throws leaves the value unchanged. */
-function applied(
+async function applied(
   waiting: readonly WaitingEdit[],
   first: ExpiringValue | null,
   nowMs: number,
-): { readonly answers: readonly ({ readonly reply: RespReply } | Error)[]; readonly held: ExpiringValue | null } {
+): Promise<{
+  readonly answers: readonly ({ readonly reply: RespReply } | Error)[];
+  readonly held: ExpiringValue | null;
+}> {
   let held = first;
-  const answers = waiting.map(({ change }) => {
+  const answers: ({ readonly reply: RespReply } | Error)[] = [];
+  for (const { change } of waiting) {
     try {
-      const { reply, next } = change(held, nowMs);
-      held = next !== null && next.expiresAtMs !== undefined && next.expiresAtMs <= nowMs ? null : next;
-      return { reply };
+      const result = change(held, nowMs);
+      const { reply, next } = result instanceof Promise ? await result : result;
+      held = unlessExpired(next, nowMs);
+      answers.push({ reply });
     } catch (error) {
-      return error as Error;
+      answers.push(error as Error);
     }
-  });
+  }
   return { answers, held };
+}
+
+/** Returns null for a value that has expired. Apply it to the result of an edit before running the next edit. */
+export function unlessExpired(value: ExpiringValue | null, nowMs: number): ExpiringValue | null {
+  return value?.expiresAtMs !== undefined && value.expiresAtMs <= nowMs ? null : value;
 }
