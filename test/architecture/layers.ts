@@ -39,7 +39,12 @@ const layers: Readonly<Record<string, Layer>> = {
   'src/node': { layers: foundation, builtins: false },
   'src/client': { layers: foundation, builtins: false },
   'src/adapters': { layers: foundation, packages: wire, builtins: true },
-  'src/edge': { layers: [...foundation, 'src/client'], types: ['src/node'], builtins: true },
+  'src/edge': {
+    layers: [...foundation, 'src/client'],
+    types: ['src/node'],
+    packages: ['lua-redis-wasm'],
+    builtins: true,
+  },
   'src/console': { layers: [...foundation, 'src/edge'], packages: ['uplot'], builtins: true },
   'src/bin': { layers: [...composed, 'cluster', 'chaos'], packages: [...terminal, ...dataSources], builtins: true },
   'src/index.ts': { layers: composed, builtins: true },

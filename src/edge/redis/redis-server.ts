@@ -48,6 +48,7 @@ export async function startRedisServer(options: RedisServerOptions): Promise<Red
       close();
       const closed = new Promise<void>((resolve) => void server.close(() => resolve()));
       await site.end();
+      site.endpoint.scriptRunner.close();
       await closed;
     },
   };

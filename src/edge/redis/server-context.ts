@@ -7,6 +7,8 @@ import type { UserClients } from '../gateway/user-clients.js';
 import { KeyChangeFeed } from './pubsub/key-change-feed.js';
 import { ErrorReply } from './resp/reply.js';
 import { ScanCursors } from './scan-cursors.js';
+import { ScriptCache } from './scripting/script-cache.js';
+import { ScriptRunner } from './scripting/script-runner.js';
 import type { UserEntry, RedisSession } from './session.js';
 import { KeyQueues, type KeyStore } from './store/key-queues.js';
 
@@ -25,6 +27,8 @@ export class ServerContext {
   readonly random: Random;
   readonly version: string;
   readonly places: ScanCursors;
+  readonly scripts = new ScriptCache();
+  readonly scriptRunner: ScriptRunner;
   readonly sessions = new Map<number, RedisSession>();
   readonly startedMs: number;
   port = 0;
@@ -40,6 +44,7 @@ export class ServerContext {
     this.random = random;
     this.version = version;
     this.places = new ScanCursors(random);
+    this.scriptRunner = new ScriptRunner(clock);
     this.startedMs = clock.monotonicMs();
     this.#users = users;
     this.#anonymous = client && this.#entry(client, undefined, () => undefined);

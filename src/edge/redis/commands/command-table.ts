@@ -8,6 +8,7 @@ import { FULCRUM } from './fulcrum.js';
 import { KEYS } from './keys.js';
 import { PUBSUB } from './pubsub.js';
 import { LISTING } from './listing.js';
+import { SCRIPTS } from './scripts.js';
 import { SERVER } from './server.js';
 import { STRINGS } from './strings.js';
 import { TRANSACTIONS } from './transactions.js';
@@ -20,6 +21,7 @@ const GROUPS: ReadonlyMap<string, readonly Command[]> = new Map([
   ['generic', [...KEYS, ...LISTING]],
   ['connection', [...CONNECTION, ...CLIENTS]],
   ['transactions', TRANSACTIONS],
+  ['scripting', SCRIPTS],
   ['pubsub', PUBSUB],
   ['server', [...SERVER, ...FULCRUM, COMMAND]],
 ]);

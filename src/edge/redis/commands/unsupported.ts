@@ -59,11 +59,9 @@ export const UNSUPPORTED_GROUPS: readonly UnsupportedGroup[] = [
     instead: 'Use SET key new IFEQ old for compare-and-set, and store data that must change together in one value',
   },
   {
-    what: 'scripts',
-    names: 'EVAL EVALSHA EVALSHA_RO EVAL_RO FCALL FCALL_RO FUNCTION SCRIPT',
-    instead:
-      'For atomic updates, use SET key new IFEQ old, or `update` in the SDK. Acquire a lock with ' +
-      'SET lock me NX PX 30000 and release it with DELIFEQ lock me',
+    what: 'functions',
+    names: 'FCALL FCALL_RO FUNCTION',
+    instead: 'Run the code as a script with EVAL',
   },
   {
     what: 'general pub/sub',

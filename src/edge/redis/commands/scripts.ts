@@ -1,0 +1,99 @@
+/** EVAL and related commands. A script is an edit of its one key: atomic, and rerun if the key changed meanwhile. */
+import type { CommandArgs } from '../resp/command-args.js';
+import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
+import { NOT_AN_INTEGER, parseInt64 } from '../rules/numbers.js';
+import { replyOf, type ScriptJob } from '../scripting/messages.js';
+import { scriptOf, type Script } from '../scripting/script-cache.js';
+import type { ServerContext } from '../server-context.js';
+import type { AsyncEdit, ExpiringValue } from '../store/read-modify-write.js';
+import { recordReceipt, type Command, type CommandCall } from './command.js';
+
+const FIRST_KEY = 3;
+const NO_SCRIPT = new ErrorReply('NOSCRIPT No matching script. Please use EVAL.');
+const SEVERAL_KEYS = new ErrorReply(
+  'ERR A script can use only one key. The script was not run. Store data that must change together in one value.',
+);
+
+export const SCRIPTS: readonly Command[] = [
+  { name: 'EVAL', arity: -3, isWrite: true, summary: 'Runs a Lua script atomically on one key.', run: evaluate },
+  { name: 'EVALSHA', arity: -3, isWrite: true, summary: 'Runs a cached Lua script.', run: evaluate },
+  { name: 'EVAL_RO', arity: -3, summary: 'Runs a read-only Lua script.', run: evaluate },
+  { name: 'EVALSHA_RO', arity: -3, summary: 'Runs a cached read-only Lua script.', run: evaluate },
+  { name: 'SCRIPT', arity: -2, isAlone: true, summary: 'Manages the script cache of this endpoint.', run: manage },
+];
+
+async function evaluate(call: CommandCall): Promise<RespReply> {
+  const { words, session, endpoint } = call;
+  const edit = scriptEdit(words, endpoint);
+  if (keyCount(words) === 0) return (await edit(null, endpoint.nowMs())).reply;
+  const key = session.storedKey(words, FIRST_KEY);
+  session.tracking?.reads(key);
+  return recordReceipt(call, await session.turns.change(key, edit, session.level)).reply;
+}
+
+/** Parses EVAL or one of its variants into an edit of the script's key. */
+function scriptEdit(words: CommandArgs, endpoint: ServerContext): AsyncEdit {
+  const count = keyCount(words);
+  const given = Array.from({ length: words.count - FIRST_KEY }, (_, at) => new Uint8Array(words.bytes(FIRST_KEY + at)));
+  const [keys, args] = [given.slice(0, count), given.slice(count)];
+  if (keys.some((key) => !words.is(FIRST_KEY, key))) throw SEVERAL_KEYS;
+  const name = words.name(0);
+  const script = name.startsWith('EVALSHA') ? cached(words, endpoint) : scriptOf(words.bytes(1));
+  endpoint.scripts.add(script);
+  const mode = name.endsWith('_RO') ? 'read' : 'write';
+  return (held, nowMs) => run(endpoint, { ...script, mode, keys, args, held, nowMs });
+}
+
+async function run({ scripts, scriptRunner }: ServerContext, job: ScriptJob): Promise<Awaited<ReturnType<AsyncEdit>>> {
+  const { held } = job;
+  const { reply, next, isInvalid } = await scriptRunner.run({ ...job, held: unpooled(held) });
+  if (isInvalid === true) scripts.delete(job.sha);
+  return { reply: replyOf(reply), next: next === undefined ? held : next && { value: held?.value, ...next } };
+}
+
+/** Copies a value out of a larger buffer, all of which would otherwise be cloned for the worker. */
+function unpooled(held: ExpiringValue | null): ExpiringValue | null {
+  return held?.value instanceof Uint8Array ? { ...held, value: new Uint8Array(held.value) } : held;
+}
+
+function keyCount(words: CommandArgs): number {
+  const count = parseInt64(words.text(2));
+  if (count === undefined) throw NOT_AN_INTEGER;
+  if (count < 0) throw new ErrorReply("ERR Number of keys can't be negative");
+  if (count > words.count - FIRST_KEY) throw new ErrorReply("ERR Number of keys can't be greater than number of args");
+  return Number(count);
+}
+
+function cached(words: CommandArgs, { scripts }: ServerContext): Script {
+  const script = scripts.get(words.text(1).toLowerCase());
+  if (script === undefined) throw NO_SCRIPT;
+  return script;
+}
+
+function manage({ words, endpoint }: CommandCall): RespReply | Promise<RespReply> {
+  const name = words.name(1);
+  const rest = Array.from({ length: words.count - 2 }, (_, index) => index + 2);
+  const wrongCount = new ErrorReply(`ERR wrong number of arguments for 'script|${name.toLowerCase()}' command`);
+  switch (name) {
+    case 'LOAD':
+      if (rest.length !== 1) throw wrongCount;
+      return load(endpoint, scriptOf(words.bytes(2)));
+    case 'EXISTS':
+      if (rest.length === 0) throw wrongCount;
+      return rest.map((at) => Number(endpoint.scripts.get(words.text(at).toLowerCase()) !== undefined));
+    case 'FLUSH':
+      if (rest.length > 1 || rest.some((at) => !['SYNC', 'ASYNC'].includes(words.name(at))))
+        throw new ErrorReply('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+      endpoint.scripts.clear();
+      return OK;
+    default:
+      throw new ErrorReply('ERR Unsupported subcommand. Use SCRIPT LOAD, EXISTS or FLUSH.');
+  }
+}
+
+async function load(endpoint: ServerContext, script: Script): Promise<RespReply> {
+  const { reply } = await run(endpoint, { ...script, mode: 'check', keys: [], args: [], held: null, nowMs: 0 });
+  if (reply instanceof ErrorReply) throw reply;
+  endpoint.scripts.add(script);
+  return script.sha;
+}

@@ -1,0 +1,54 @@
+/** Runs scripts in Lua 5.1, compiled to WebAssembly. A script sees only its own key, and its writes stay in memory. */
+import type * as Lua from 'lua-redis-wasm';
+import { messageOf } from '../../../core/errors.js';
+import type { Protocol } from '../resp/reply.js';
+import { LUA_DRIVER } from './lua-driver.js';
+import { luaValueOf, plainReplyOf, raisedError } from './lua-replies.js';
+import type { ScriptJob, ScriptOutcome } from './messages.js';
+import { ScriptKey, type EditLookup } from './script-key.js';
+
+/** scripts/bundle.mjs copies the runtime here, so that it is not a dependency of the package. */
+const RUNTIME = new URL('lua/index.node.mjs', import.meta.url);
+const REPLY_BYTES_MAX = 4 * 1024 * 1024;
+/** The runtime's instruction budget cannot be turned off. The time limit applies long before this one. */
+const INSTRUCTIONS_MAX = 2_000_000_000;
+
+const REDIS_PROPERTIES: Lua.RedisProps = {
+  REDIS_VERSION: { value: '7.2.0' },
+  REDIS_VERSION_NUM: { value: 0x07_02_00 },
+  replicate_commands: { returns: true },
+};
+
+/** Loads the runtime and returns a function that runs one script. */
+export async function loadLua(editOf: EditLookup): Promise<(job: ScriptJob) => ScriptOutcome> {
+  const { load } = (await import(RUNTIME.href)) as typeof Lua;
+  const limits = { maxFuel: INSTRUCTIONS_MAX, maxReplyBytes: REPLY_BYTES_MAX };
+  const module = await load({ profile: 'redis-7.2', limits, redisProps: REDIS_PROPERTIES });
+  let key: ScriptKey;
+  const call = (words: Buffer[]): Lua.ReplyValue => luaValueOf(key.call(words));
+  const engine = module.create({ redisCall: call, redisPcall: call, log: () => undefined });
+  return (job) => {
+    key = new ScriptKey(job, editOf);
+    try {
+      const args = [...job.args, job.source, Buffer.from(job.mode)];
+      return outcomeOf(engine.evalWithArgs(LUA_DRIVER, [...job.keys], args), job, key);
+    } catch (error) {
+      const cause = messageOf(error).includes('OOM') ? 'needs more than 64 MiB of memory' : 'crashed the Lua runtime';
+      return { reply: { error: `ERR The script ${cause}. Nothing was written.` }, isFatal: true };
+    }
+  };
+}
+
+function outcomeOf(result: Lua.ReplyValue, { sha }: ScriptJob, key: ScriptKey): ScriptOutcome {
+  if (key.refusal !== undefined) return { reply: { error: key.refusal } };
+  if (!Array.isArray(result)) {
+    const { error } = plainReplyOf(result, 2) as { readonly error: string };
+    return { reply: { error: `${error}. Nothing was written.` } };
+  }
+  const [kind, detail, value = null] = result as [Buffer, number, Lua.ReplyValue?];
+  if (kind.toString() === 'returned') return { reply: plainReplyOf(value, detail as Protocol), next: key.next };
+  const message = (value as Buffer).toString();
+  // As in Redis, the writes that precede an error take effect.
+  if (kind.toString() === 'raised') return { reply: raisedError(message, sha, detail), next: key.next };
+  return { reply: { error: `ERR Error compiling script (new function): ${message}` }, isInvalid: true };
+}

@@ -1,0 +1,105 @@
+/**
+ * Runs scripts one at a time in a worker thread, so that no script can block the endpoint or the node that hosts it.
+ * The worker starts on first use. It is terminated and replaced when a script exceeds the time limit or crashes it.
+ */
+import { Worker } from 'node:worker_threads';
+import { messageOf } from '../../../core/errors.js';
+import type { Clock, Timer } from '../../../ports/clock.js';
+import { ErrorReply } from '../resp/reply.js';
+import type { ScriptJob, ScriptOutcome } from './messages.js';
+
+const TIME_LIMIT_MS = 1_000;
+/** Limit of the worker's JavaScript heap. Lua has a separate, fixed memory of 64 MiB. */
+const HEAP_MB = 128;
+
+const TOO_SLOW = new ErrorReply(
+  `ERR The script was stopped after ${TIME_LIMIT_MS} ms. Nothing was written. Do less work in one script.`,
+);
+const CLOSED = new ErrorReply('TRYAGAIN The endpoint is shutting down. The script was not run.');
+
+interface Waiting {
+  readonly job: ScriptJob;
+  readonly resolve: (outcome: ScriptOutcome) => void;
+  readonly reject: (error: ErrorReply) => void;
+}
+
+export class ScriptRunner {
+  /** The first job is running, or waits for the worker to start. */
+  readonly #queue: Waiting[] = [];
+  #worker: Worker | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(private readonly clock: Clock) {}
+
+  run(job: ScriptJob): Promise<ScriptOutcome> {
+    if (this.#isClosed) return Promise.reject(CLOSED);
+    return new Promise((resolve, reject) => {
+      if (this.#queue.push({ job, resolve, reject }) === 1) this.#next();
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#discardWorker();
+    for (const { reject } of this.#queue.splice(0)) reject(CLOSED);
+  }
+
+  #next(): void {
+    const [first] = this.#queue;
+    if (first === undefined) return;
+    try {
+      if (this.#worker === undefined) return this.#start();
+      this.#worker.postMessage(first.job);
+    } catch (error) {
+      return this.#fail(failure(error));
+    }
+    // The check is deferred because a result may be waiting if this thread was busy.
+    this.#timer = this.clock.setTimer(TIME_LIMIT_MS, () =>
+      this.clock.defer(() => {
+        if (this.#queue[0] === first) this.#fail(TOO_SLOW);
+      }),
+    );
+  }
+
+  #start(): void {
+    const worker = new Worker(new URL('../script-worker.js', import.meta.url), {
+      execArgv: [],
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
+    });
+    this.#worker = worker;
+    worker.on('message', (message: ScriptOutcome | 'ready') => {
+      if (this.#worker !== worker) return;
+      if (message === 'ready') return this.#next();
+      if (message.isFatal === true) this.#discardWorker();
+      this.#finish(({ resolve }) => resolve(message));
+    });
+    const lost = (error: unknown): void => {
+      if (this.#worker === worker) this.#fail(failure(error));
+    };
+    worker.on('error', lost);
+    worker.on('exit', (code) => lost(`exit code ${code}`));
+  }
+
+  #fail(error: ErrorReply): void {
+    this.#discardWorker();
+    this.#finish(({ reject }) => reject(error));
+  }
+
+  #finish(settle: (waiting: Waiting) => void): void {
+    this.#timer?.cancel();
+    const first = this.#queue.shift();
+    if (first !== undefined) settle(first);
+    this.#next();
+  }
+
+  #discardWorker(): void {
+    void this.#worker?.terminate();
+    this.#worker = undefined;
+  }
+}
+
+function failure(error: unknown): ErrorReply {
+  return new ErrorReply(`ERR The script worker failed (${messageOf(error)}). Nothing was written.`);
+}

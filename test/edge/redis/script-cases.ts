@@ -1,0 +1,52 @@
+/** Scripts and their replies on the key `k`, which starts empty. They are also checked against a real Redis server. */
+import type { DecodedReply } from './raw-redis.js';
+
+/** In an error, `SHA` stands for the script's SHA-1. */
+export const SCRIPT_CASES: readonly (readonly [script: string, reply: DecodedReply])[] = [
+  ['return', null],
+  ['return {KEYS[1], #KEYS, ARGV[1], #ARGV}', ['k', 1, 'a', 1]],
+  ['return {true, false, 3.9, -3.9, {"x", {}}, nil, 1}', [1, null, 3, -3, ['x', []]]],
+  ['return false', null],
+  ['redis.setresp(3) return {false, true, redis.call("GET", KEYS[1]) == nil}', [0, 1, 1]],
+  ['return "\\0\\255"', '\u0000\u00ff'],
+  ['return 2^53', 2 ** 53],
+  ['return {ok = "a\\r\\nb"}', 'a  b'],
+  ['return {err = "MY fault"}', '-MY fault'],
+  ['return {1, {err = "MY fault"}}', [1, '-MY fault']],
+  ['return redis.error_reply("fault")', '-ERR fault'],
+  ['return redis.status_reply("FINE")', 'FINE'],
+  ['return {double = 1.5}', '1.5'],
+  ['return {map = {a = 1}}', ['a', 1]],
+  ['return redis.call("GET", KEYS[1]) == false', 1],
+  ['return redis.call("SET", KEYS[1], 1).ok', 'OK'],
+  ['return {redis.call("INCRBY", KEYS[1], 5), redis.call("GET", KEYS[1]), redis.call("PTTL", KEYS[1])}', [5, '5', -1]],
+  ['redis.call("SET", KEYS[1], 1798507672123456) return redis.call("GET", KEYS[1])', '1798507672123456'],
+  ['redis.call("SET", KEYS[1], 0.1) return redis.call("GET", KEYS[1])', '0.10000000000000001'],
+  ['redis.call("SET", KEYS[1], 1, "EX", 100) return redis.call("TTL", KEYS[1])', 100],
+  ['redis.call("SET", KEYS[1], 1) redis.call("PEXPIRE", KEYS[1], -1) return redis.call("EXISTS", KEYS[1])', 0],
+  ['redis.call("SET", KEYS[1], 1) return {redis.call("MGET", KEYS[1]), redis.call("DEL", KEYS[1])}', [['1'], 1]],
+  ['return {redis.call("TYPE", KEYS[1]), redis.call("PING"), #redis.call("TIME")}', ['none', 'PONG', 2]],
+  ['return redis.pcall("INCRBY", KEYS[1], "x")', '-ERR value is not an integer or out of range'],
+  ['return redis.pcall("SET", KEYS[1], 1, "WHAT").err', 'ERR syntax error'],
+  [
+    '\nredis.call("INCRBY", KEYS[1], "x")',
+    '-ERR value is not an integer or out of range script: SHA, on @user_script:2.',
+  ],
+  [
+    'redis.call("GET", {})',
+    '-ERR Lua redis lib command arguments must be strings or integers script: SHA, on @user_script:1.',
+  ],
+  ['redis.call()', '-ERR Please specify at least one argument for this redis lib call script: SHA, on @user_script:1.'],
+  ['error("fault")', '-ERR user_script:1: fault script: SHA, on @user_script:1.'],
+  ['error({err = "MY fault"})', '-MY fault script: SHA, on @user_script:1.'],
+  [
+    'return x',
+    "-ERR user_script:1: Script attempted to access nonexistent global variable 'x' script: SHA, on @user_script:1.",
+  ],
+  ['x = 1', '-ERR user_script:1: Attempt to modify a readonly table script: SHA, on @user_script:1.'],
+  ['return (', "-ERR Error compiling script (new function): user_script:1: unexpected symbol near '<eof>'"],
+  ['return cjson.encode(cjson.decode("[1,{\\"a\\":2}]"))', '[1,{"a":2}]'],
+  ['return {cmsgpack.unpack(cmsgpack.pack(7)), bit.band(6, 3), struct.pack(">H", 16706)}', [7, 2, 'AB']],
+  ['return redis.sha1hex("")', 'da39a3ee5e6b4b0d3255bfef95601890afd80709'],
+  ['return redis.replicate_commands()', 1],
+];
