@@ -11,7 +11,7 @@ import {
   userProblem,
   type Grants,
 } from '../../src/core/permissions.js';
-import { compareKeys, restAfter, type KeyRange } from '../../src/core/scan/key-range.js';
+import { compareKeys, restAfter, type KeyPage, type KeyRange } from '../../src/core/scan/key-range.js';
 
 const NONE: Grants = { read: [], write: [], admin: [] };
 const prefix = fc.string({ unit: fc.constantFrom('a', 'b', '\u{10ffff}'), maxLength: 3 });
@@ -44,7 +44,7 @@ test('a scan returns exactly the readable keys, in order, for any permissions an
           const [part, ...others] = readableParts(grants, rest);
           if (part === undefined) break;
           const found = keys.filter((one) => inRange(one, part)).toSorted(order);
-          const page = pageOfPart({ keys: found, deleted: [], through: null }, part, others.length === 0);
+          const page = pageOfPart<KeyPage>({ keys: found, deleted: [], through: null }, part, others.length === 0);
           seen.push(...page.keys);
           if (page.through === null || pages > 10) break;
           rest = restAfter(rest, page.through);
