@@ -64,6 +64,7 @@ test.serial('a script that exceeds a limit writes nothing, and the next script r
     ['return #string.rep("x", 2^30)', /64 MiB|stopped after/],
     ['return string.rep("x", 5 * 2^20)', /exceeds|stopped after/],
     ['local t = {} t[1] = t return t', /stack limit/],
+    ['local function f(n) return n > 0 and string.gsub("a", "a", function() f(n - 1) end) end f(50)', /too deeply/],
   ];
   for (const [script, error] of cases) {
     const [failed, next] = [redis.ask('EVAL', `${WRITE} ${script}`, 1, 'k'), redis.ask('EVAL', 'return 1', 1, 'k')];

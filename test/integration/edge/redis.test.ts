@@ -199,6 +199,7 @@ test.serial('a node serves the Redis protocol if the cluster file sets its redis
   const client = ioredis(t, first + 2);
   t.is(await client.set('own/door', 'open'), 'OK');
   t.is(await client.get('own/door'), 'open');
+  t.is(await client.eval('return redis.call("GET", KEYS[1])', 1, 'own/door'), 'open');
   client.disconnect();
   node.child.kill('SIGTERM');
   t.is((await node.finished).code, 0);

@@ -2,12 +2,16 @@
  * Tests the fulcrum-kv and fulcrum-client tarballs under Node, Jest, TypeScript and esbuild. The tests share one
  * installation and one cluster.
  */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import test from 'ava';
 import { build } from 'esbuild';
+import { RawRedis } from '../../edge/redis/raw-redis.js';
 import { CHECKOUT, COMPILER, temporaryFolder } from '../cli/consumer-project.js';
 import { ownPorts } from '../cli/run-cli.js';
 import { asJestTest, asScript, HARNESS_PROGRAM, sdkProgram } from './programs.js';
@@ -73,5 +77,14 @@ for (const name of PACKAGES) {
     });
   }
 }
+
+test.serial('the Redis endpoint runs Lua scripts after installing from a tarball', async (t) => {
+  const program = join(project.folder, 'node_modules', 'fulcrum-kv', 'src', 'bin', 'fulcrum.mjs');
+  const endpoint = spawn(process.execPath, [program, 'redis', '--port', '0', '--json'], { cwd: project.folder });
+  t.teardown(() => void endpoint.kill('SIGKILL'));
+  const [line] = (await once(createInterface(endpoint.stdout), 'line')) as [string];
+  const redis = await RawRedis.connect(t, (JSON.parse(line) as { port: number }).port);
+  t.is(await redis.ask('EVAL', 'return redis.call("INCR", KEYS[1])', 1, 'script'), 1);
+});
 
 test.serial('the quick start works after installing from a tarball', (t) => checkQuickStart(t, project));

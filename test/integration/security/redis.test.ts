@@ -36,6 +36,11 @@ test('the Redis endpoint enforces authentication and permissions, with and witho
       t.is(await redis.incr(`shop/carts/${port}/${isEncrypted}`), 1);
       await t.throwsAsync(redis.set('shop/1', 'mine'), { message: /^NOPERM .*write/ });
       await t.throwsAsync(redis.get('lab/1'), { message: /^NOPERM .*read/ });
+      const [read, write] = ['return redis.call("GET", KEYS[1])', 'return redis.pcall("SET", KEYS[1], "mine")'];
+      t.is(await redis.eval(read, 1, 'shop/1'), 'carrots');
+      t.is(await redis.eval(write, 1, 'shop/carts/script'), 'OK');
+      await t.throwsAsync(redis.eval(write, 1, 'shop/1'), { message: /^NOPERM .*write/ });
+      await t.throwsAsync(redis.eval(read, 1, 'lab/1'), { message: /^NOPERM .*read/ });
     }
   }
 });

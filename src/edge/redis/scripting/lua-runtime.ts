@@ -6,12 +6,15 @@ import { LUA_DRIVER } from './lua-driver.js';
 import { luaValueOf, plainReplyOf, raisedError } from './lua-replies.js';
 import type { ScriptJob, ScriptOutcome } from './messages.js';
 import { ScriptKey, type EditLookup } from './script-key.js';
+import { guardStack } from './stack-guard.js';
 
-/** scripts/bundle.mjs copies the runtime here, so that it is not a dependency of the package. */
+/** scripts/copy-lua.mjs copies the runtime here, so that it is not a dependency of the package. */
 const RUNTIME = new URL('lua/index.node.mjs', import.meta.url);
 const REPLY_BYTES_MAX = 4 * 1024 * 1024;
 /** The runtime's instruction budget cannot be turned off. The time limit applies long before this one. */
 const INSTRUCTIONS_MAX = 2_000_000_000;
+
+const TOO_DEEP = 'nests calls, patterns or data too deeply';
 
 const REDIS_PROPERTIES: Lua.RedisProps = {
   REDIS_VERSION: { value: '7.2.0' },
@@ -27,23 +30,29 @@ export async function loadLua(editOf: EditLookup): Promise<(job: ScriptJob) => S
   let key: ScriptKey;
   const call = (words: Buffer[]): Lua.ReplyValue => luaValueOf(key.call(words));
   const engine = module.create({ redisCall: call, redisPcall: call, log: () => undefined });
+  const hasOverflowed = guardStack(engine);
   return (job) => {
     key = new ScriptKey(job, editOf);
     try {
       const args = [...job.args, job.source, Buffer.from(job.mode)];
-      return outcomeOf(engine.evalWithArgs(LUA_DRIVER, [...job.keys], args), job, key);
+      const result = engine.evalWithArgs(LUA_DRIVER, [...job.keys], args);
+      return hasOverflowed() ? fatal(TOO_DEEP) : outcomeOf(result, job, key);
     } catch (error) {
-      const cause = messageOf(error).includes('OOM') ? 'needs more than 64 MiB of memory' : 'crashed the Lua runtime';
-      return { reply: { error: `ERR The script ${cause}. Nothing was written.` }, isFatal: true };
+      if (hasOverflowed()) return fatal(TOO_DEEP);
+      return fatal(messageOf(error).includes('OOM') ? 'needs more than 64 MiB of memory' : 'crashed the Lua runtime');
     }
   };
+}
+
+function fatal(cause: string): ScriptOutcome {
+  return { reply: { error: `ERR The script ${cause}. Nothing was written.` }, isFatal: true };
 }
 
 function outcomeOf(result: Lua.ReplyValue, { sha }: ScriptJob, key: ScriptKey): ScriptOutcome {
   if (key.refusal !== undefined) return { reply: { error: key.refusal } };
   if (!Array.isArray(result)) {
     const { error } = plainReplyOf(result, 2) as { readonly error: string };
-    return { reply: { error: `${error}. Nothing was written.` } };
+    return { reply: { error: `${error.replace('\0', '')}. Nothing was written.` } };
   }
   const [kind, detail, value = null] = result as [Buffer, number, Lua.ReplyValue?];
   if (kind.toString() === 'returned') return { reply: plainReplyOf(value, detail as Protocol), next: key.next };
