@@ -23,7 +23,7 @@ export function valueProblem({ length }: { readonly length: number }, encoding: 
   return `a value is at most ${VALUE_BYTES_MAX} bytes; this one is ${bytes}. Split it over several keys`;
 }
 
-const TTL_MS_MAX = 100 * 365 * 24 * 3_600_000;
+export const TTL_MS_MAX = 100 * 365 * 24 * 3_600_000;
 
 /** Whether this is a valid TTL in milliseconds. 0 means no expiry. */
 export function isTtl(ttlMs: number): boolean {

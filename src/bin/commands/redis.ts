@@ -18,6 +18,7 @@ interface RedisOptions extends ClientFlags {
   readonly port: number;
   readonly host: string;
   readonly insecure?: boolean;
+  readonly strictTransactions?: boolean;
   /** Maximum age of a cached value in milliseconds; 0 disables the cache. */
   readonly maxAge: number;
 }
@@ -31,6 +32,7 @@ export function setup(command: Command): void {
     .option('--port <number>', 'port to listen on; 0 picks a free port', wholeNumber(0, PORT_MAX), REDIS_PORT)
     .option('--host <address>', 'host name or address to listen on', '127.0.0.1')
     .option('--insecure', 'accept connections from other machines without TLS or authentication')
+    .option('--strict-transactions', 'refuse MULTI/EXEC on several keys, which is not atomic')
     .addOption(
       new Option('--max-age <duration>', 'how long GET may return a cached value')
         .argParser(parseDurationOrZero)
@@ -54,13 +56,13 @@ export function setup(command: Command): void {
 }
 
 async function redis(options: RedisOptions, output: Output): Promise<void> {
-  const { level, maxAge: maxAgeMs, host, port } = options;
+  const { level, maxAge: maxAgeMs, host, port, strictTransactions } = options;
   const [located, tls] = [await locateNodes(options), await servedTls(options)];
   const address = formatAddress({ host, port });
   const log = createLogger({ fields: { redis: address } });
   const nearCache = maxAgeMs === 0 ? undefined : { maxAgeMs, maxBytes: CACHE_BYTES, maxEntries: CACHE_ENTRIES };
   const connectAs = (token: string): Promise<Client> => connect({ ...located, level, name: 'redis', nearCache, token });
-  const opening = openRedisEndpoint({ connectAs, host, port, tls, log }, (nobody) =>
+  const opening = openRedisEndpoint({ connectAs, host, port, tls, log, strictTransactions }, (nobody) =>
     checkSecureBind('The Redis endpoint', options, tls !== undefined, nobody !== undefined),
   );
   const endpoint = await listening('redis', address, opening);

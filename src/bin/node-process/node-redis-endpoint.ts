@@ -21,11 +21,11 @@ export function openNodeRedisEndpoint(
   tls: Tls | undefined,
   log: Log,
 ): () => Promise<void> {
-  const { redis, listen } = self;
+  const { redis, listen, redisStrictTransactions: strictTransactions } = self;
   const address = parseAddress(redis);
   if (address === undefined) return () => Promise.resolve();
   const end = new AbortController();
-  const where = { host: listen ?? address.host, port: address.port, tls, log };
+  const where = { host: listen ?? address.host, port: address.port, tls, log, strictTransactions };
   const open = async (): Promise<RedisEndpoint | undefined> => {
     for (let said = ''; !end.signal.aborted;) {
       try {

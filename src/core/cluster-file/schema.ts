@@ -41,6 +41,10 @@ const NODE: Schema = {
     address: address('host:port for gRPC, where clients and the other nodes reach this node', GRPC_PORT_FIRST),
     http: address('host:port for HTTP: /healthz, /readyz, /metrics and /live', HTTP_PORT_FIRST),
     redis: address("host:port of the node's Redis endpoint", REDIS_PORT),
+    redisStrictTransactions: {
+      type: 'boolean',
+      description: "true if the node's Redis endpoint refuses MULTI/EXEC on several keys, otherwise false",
+    },
     listen: {
       type: 'string',
       pattern: '^[0-9A-Za-z.:-]+$',

@@ -4,17 +4,17 @@
  */
 import type { Socket } from 'node:net';
 import type { Receipt } from '../../core/receipt.js';
-import { arityError, keyPositions, type CommandCall, type Command } from './commands/command.js';
+import { arityError, type CommandCall, type Command } from './commands/command.js';
 import { unsupportedCommand } from './commands/unsupported.js';
 import { commandNamed } from './commands/command-table.js';
 import type { ServerContext } from './server-context.js';
+import { carryOut, enqueue } from './dispatch.js';
 import { replyFailure, NO_AUTH } from './error-replies.js';
 import { CommandReader, ProtocolError, type ReaderLimits } from './resp/command-reader.js';
 import { ErrorReply, type RespReply } from './resp/reply.js';
 import type { ReplyWriter } from './resp/reply-writer.js';
 import { CommandArgs } from './resp/command-args.js';
 import type { RedisSession } from './session.js';
-import type { QueuedCommand } from './transaction.js';
 
 const MEBIBYTE = 1024 * 1024;
 /**
@@ -200,9 +200,9 @@ export class Connection {
     const { transaction } = session;
     if (transaction !== undefined && command?.amidMulti !== 'atOnce')
       return refusal === undefined
-        ? transaction.enqueue(kept(new Pending(words, session, this.#context, command)))
+        ? enqueue(transaction, command!, new Pending(words, session, this.#context, command))
         : transaction.abort(refusal);
-    return refusal ?? carryOut(pending);
+    return refusal ?? carryOut(command!, pending);
   }
 
   #unknown(words: CommandArgs): ErrorReply {
@@ -274,32 +274,6 @@ function refusalOf(command: Command, words: CommandArgs, session: RedisSession):
   if (session.transaction !== undefined && amidMulti === 'refused')
     return new ErrorReply(`ERR ${name} is not allowed between MULTI and EXEC`);
   return undefined;
-}
-
-function carryOut(pending: Pending): RespReply | Promise<RespReply> {
-  const { words, session } = pending;
-  const command = pending.command!;
-  if (session.tracking !== undefined && command.isWrite !== true)
-    for (const at of keyPositions(command, words)) session.tracking.reads(session.storedKey(words, at));
-  return command.run(pending);
-}
-
-/** Wraps a command for later execution by EXEC. */
-function kept(pending: Pending): QueuedCommand {
-  const { words } = pending;
-  const command = pending.command!;
-  return {
-    bytes: words.bytesInAll,
-    isAlone: isBarrier(command, words),
-    isWrite: command.isWrite === true,
-    carryOut: async () => {
-      try {
-        return { reply: await carryOut(pending), receipt: pending.receipt };
-      } catch (error) {
-        return { reply: replyFailure(error), receipt: pending.receipt };
-      }
-    },
-  };
 }
 
 function isBarrier({ isAlone, keys }: Command, words: CommandArgs): boolean {

@@ -3,7 +3,6 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { isLoopback } from '../../core/insecure-bind.js';
-import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
 import { listen } from '../http-server.js';
 import { certificateOf, routeByFirstByte, startCertificateReload } from '../tls-detection.js';
@@ -19,7 +18,6 @@ interface RedisServerOptions extends ServerDeps {
   readonly host: string;
   /** TCP port to listen on; 0 selects a free port. */
   readonly port: number;
-  readonly log: Log;
 }
 
 export interface RedisServer {

@@ -2,6 +2,7 @@
 import type { Client } from '../../client/client.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Clock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
 import type { UserClients } from '../gateway/user-clients.js';
 import { KeyChangeFeed } from './pubsub/key-change-feed.js';
@@ -20,6 +21,9 @@ export interface ServerDeps {
   readonly random: Random;
   /** Version of the package. */
   readonly version: string;
+  readonly log: Log;
+  /** Whether to refuse transactions on several keys, which are not atomic. Default: false. */
+  readonly strictTransactions?: boolean | undefined;
 }
 
 export class ServerContext {
@@ -31,15 +35,20 @@ export class ServerContext {
   readonly scriptRunner: ScriptRunner;
   readonly sessions = new Map<number, RedisSession>();
   readonly startedMs: number;
+  readonly strictTransactions: boolean;
   port = 0;
   commands = 0;
   connections = 0;
+  #hasWarnedOfMultiKey = false;
+  readonly #log: Log;
   readonly #users: Pick<UserClients, 'use'>;
   readonly #anonymous: UserEntry | undefined;
   /** Key queues and change feed per SDK client, shared by all connections of the same user. */
   readonly #shared = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'changeFeed'>>();
 
-  constructor({ client, users, clock, random, version }: ServerDeps) {
+  constructor({ client, users, clock, random, version, log, strictTransactions = false }: ServerDeps) {
+    this.#log = log;
+    this.strictTransactions = strictTransactions;
     this.clock = clock;
     this.random = random;
     this.version = version;
@@ -68,6 +77,18 @@ export class ServerContext {
         throw error;
       throw new ErrorReply(`WRONGPASS invalid username-password pair or user is disabled. ${error.message}`);
     }
+  }
+
+  /** Logs, once per endpoint, that a client relies on a transaction that is not atomic. */
+  warnOfMultiKeyTransaction(): void {
+    if (this.#hasWarnedOfMultiKey) return;
+    this.#hasWarnedOfMultiKey = true;
+    this.#log.warn(
+      {},
+      'A client ran MULTI/EXEC on several keys. Its commands run in order, but not atomically. To refuse such ' +
+        'transactions, use `fulcrum redis --strict-transactions`, or "redisStrictTransactions" for a node. ' +
+        'This warning is logged once',
+    );
   }
 
   /** The wall clock in milliseconds. */

@@ -7,9 +7,10 @@ import type { Subscriptions } from './pubsub/subscriptions.js';
 import type { Tracking } from './pubsub/tracking.js';
 import type { CommandArgs } from './resp/command-args.js';
 import { ErrorReply, type Protocol, type RespReply } from './resp/reply.js';
+import { inDatabase } from './rules/databases.js';
 import { keyIn } from './rules/key-names.js';
 import type { KeyQueues, KeyStore } from './store/key-queues.js';
-import type { Transaction } from './transaction.js';
+import type { Transaction, WatchedKey } from './transaction.js';
 
 /** An SDK client with one user's permissions. Call `leave` to release it. */
 export interface UserEntry {
@@ -27,7 +28,9 @@ export class RedisSession {
   library = '';
   libraryVersion = '';
   /** Consistency level set by FULCRUM LEVEL. If undefined, the endpoint's default applies. */
-  level: Level | undefined;
+  chosenLevel: Level | undefined;
+  /** The database chosen by SELECT. */
+  database = 0;
   /** Replication details of the last command that accessed the cluster, as returned by FULCRUM RECEIPT. */
   receipt: Receipt | undefined;
   lastWrite: Receipt | undefined;
@@ -38,6 +41,8 @@ export class RedisSession {
   replies: 'on' | 'off' | 'skip' | 'skipNext' = 'on';
   /** The commands queued since MULTI. */
   transaction: Transaction | undefined;
+  /** The key that guards the next EXEC, or `refused` after a WATCH that failed. */
+  watch: WatchedKey | 'refused' | undefined;
   /** Whether to stop reading commands and close after the pending replies. */
   isEnding = false;
   /** Sends a push message after the pending replies. */
@@ -55,6 +60,14 @@ export class RedisSession {
     readonly address: string,
     readonly sinceMs: number,
   ) {}
+
+  /**
+   * The consistency level for the next command. During a WATCH it is at least QUORUM, because a client that read a value
+   * older than the watched version would overwrite an update that it has not seen.
+   */
+  get level(): Level | undefined {
+    return typeof this.watch === 'object' && this.chosenLevel !== 'ALL' ? 'QUORUM' : this.chosenLevel;
+  }
 
   get isIn(): boolean {
     return this.#entry !== undefined;
@@ -74,7 +87,7 @@ export class RedisSession {
 
   /** Returns the stored key for the Redis key at `index` of a command's arguments. */
   storedKey(words: CommandArgs, index: number): string {
-    return keyIn(words, index);
+    return inDatabase(this.database, keyIn(words, index));
   }
 
   /** Resolves once the change feed is active. */
@@ -124,7 +137,9 @@ export class RedisSession {
     this.enter(entry);
     this.protocol = 2;
     this.name = '';
-    this.level = undefined;
+    this.chosenLevel = undefined;
+    this.database = 0;
+    this.watch = undefined;
     this.replies = 'on';
     this.transaction = undefined;
   }

@@ -1,9 +1,7 @@
-/**
- * The queue of commands between MULTI and EXEC. The commands run independently, not atomically, so other clients can
- * observe partial results.
- */
+/** The queue of commands between MULTI and EXEC, and the keys that they access. */
 import type { Receipt } from '../../core/receipt.js';
 import { ErrorReply, Status, type RespReply } from './resp/reply.js';
+import type { AsyncEdit } from './store/read-modify-write.js';
 
 /** Maximum size of the queue, equal to the size limit of a single command. */
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
@@ -20,14 +18,35 @@ export interface TransactionAnswer {
   readonly receipt: Receipt | undefined;
 }
 
+/** The state of a key when WATCH read it. */
+export interface WatchedKey {
+  /** The stored key. */
+  readonly key: string;
+  /** The version of the value or of its deletion. Undefined if the key has neither. */
+  readonly version: string | undefined;
+  /** The monotonic time of the WATCH. */
+  readonly sinceMs: number;
+}
+
+/** The scope of a command or transaction that is not limited to one key. */
+export const SEVERAL_KEYS = Symbol('several keys');
+
+/** The one stored key that is accessed, `SEVERAL_KEYS`, or undefined if no key is accessed. */
+export type KeyScope = string | typeof SEVERAL_KEYS | undefined;
+
+export function combinedScope(a: KeyScope, b: KeyScope): KeyScope {
+  return a === undefined || b === undefined || a === b ? (a ?? b) : SEVERAL_KEYS;
+}
+
 export interface QueuedCommand {
   /** Size of the command's arguments. */
   readonly bytes: number;
-  /** Whether the command is a barrier, which must not run concurrently with others. */
-  readonly isAlone: boolean;
+  readonly scope: KeyScope;
   readonly isWrite: boolean;
   /** Executes the command. Errors are returned as replies, never thrown. */
   readonly carryOut: () => Promise<TransactionAnswer>;
+  /** Returns the command's effect instead of executing it. Requires a scope of one key. */
+  readonly toEdit: () => AsyncEdit;
 }
 
 export class Transaction {
@@ -35,12 +54,23 @@ export class Transaction {
   #bytes = 0;
   /** True if a command was rejected while queuing, which makes EXEC abort. */
   isSpoilt = false;
+  scope: KeyScope;
+
+  constructor(
+    /** The database in which the next queued command will run. */
+    public database: number,
+  ) {}
+
+  get commands(): readonly QueuedCommand[] {
+    return this.#queue;
+  }
 
   enqueue(command: QueuedCommand): RespReply {
     if (this.isSpoilt) return QUEUED;
     this.#bytes += command.bytes + COMMAND_BYTES;
     if (this.#bytes > QUEUE_BYTES_MAX) return this.abort(TOO_MUCH);
     this.#queue.push(command);
+    this.scope = combinedScope(this.scope, command.scope);
     return QUEUED;
   }
 
@@ -51,11 +81,12 @@ export class Transaction {
     return refusal;
   }
 
-  /** Yields consecutive groups of commands that may run concurrently. */
+  /** Yields runs of commands on the same key. They may be started together, because the key's queue orders them. */
   *groups(): Generator<readonly QueuedCommand[], void, undefined> {
     let group: QueuedCommand[] = [];
     for (const command of this.#queue) {
-      if (group.length === CONCURRENCY_MAX || (group.length > 0 && (command.isAlone || group[0]!.isAlone))) {
+      const isSameKey = typeof command.scope === 'string' && command.scope === group[0]?.scope;
+      if (group.length === CONCURRENCY_MAX || (group.length > 0 && !isSameKey)) {
         yield group;
         group = [];
       }

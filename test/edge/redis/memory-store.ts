@@ -33,6 +33,8 @@ export class MemoryStore implements KeyStore {
   /** Runs before each conditional write. */
   interfere: (key: string) => void = () => undefined;
   readonly #kept = new Map<string, Kept>();
+  /** The versions of deletions. */
+  readonly #tombstones = new Map<string, string>();
   readonly #done = new Map<string, boolean>();
   #writes = 0;
   readonly #listeners = new Set<KeyListener>();
@@ -68,7 +70,11 @@ export class MemoryStore implements KeyStore {
   get: KeyStore['get'] = async <T>(key: string) => {
     await this.#turn(`get ${key}`);
     const kept = this.#live(key);
-    const { value, version, expiresAtMs } = kept ?? { value: undefined, version: undefined, expiresAtMs: undefined };
+    const { value, version, expiresAtMs } = kept ?? {
+      value: undefined,
+      version: this.#tombstones.get(key),
+      expiresAtMs: undefined,
+    };
     const result: GetResult = {
       key,
       found: kept !== undefined,
@@ -101,6 +107,7 @@ export class MemoryStore implements KeyStore {
     const remove = (): MutateResult => {
       this.#kept.delete(key);
       this.#tell(key, true);
+      this.#tombstones.set(key, `v${this.#writes}`);
       return written(key, existed, 'deleted');
     };
     return expect === undefined ? remove() : this.#conditional(key, expect, remove);

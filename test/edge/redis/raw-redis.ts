@@ -61,6 +61,11 @@ export class RawRedis {
   say(line: string): Promise<DecodedReply> {
     return this.ask(...line.split(' '));
   }
+
+  /** Pipelines the commands between MULTI and EXEC, and returns the reply to EXEC. */
+  async transact(...lines: readonly string[]): Promise<DecodedReply> {
+    return (await Promise.all(['MULTI', ...lines, 'EXEC'].map((line) => this.say(line)))).at(-1)!;
+  }
 }
 
 export function encoded(words: readonly (string | number | Uint8Array)[]): Buffer {

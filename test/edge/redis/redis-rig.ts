@@ -33,6 +33,8 @@ export interface TestEndpoint {
   readonly store: MemoryStore;
   readonly server: RedisServer;
   readonly redis: RawRedis;
+  /** The messages of the logged warnings. */
+  readonly warnings: readonly string[];
   readonly another: () => Promise<RawRedis>;
 }
 
@@ -41,9 +43,13 @@ interface Teardown {
 }
 
 /** Starts an endpoint and connects to it. With `hasUsers`, it requires the token `ada:lovelace`. */
-export async function startTestEndpoint(t: Teardown, { hasUsers = false } = {}): Promise<TestEndpoint> {
+export async function startTestEndpoint(
+  t: Teardown,
+  { hasUsers = false, strictTransactions = false } = {},
+): Promise<TestEndpoint> {
   const clock = new FrozenClock();
   const store = new MemoryStore(clock);
+  const warnings: string[] = [];
   const users = {
     use: async <T>(token: string, run: (client: Client) => Promise<T>): Promise<T> => {
       if (token === 'ada:lovelace') return run(store as unknown as Client);
@@ -59,10 +65,11 @@ export async function startTestEndpoint(t: Teardown, { hasUsers = false } = {}):
     version: '0.0.0',
     host: '127.0.0.1',
     port: 0,
-    log,
+    log: { ...log, warn: (_, message) => void warnings.push(message) },
+    strictTransactions,
   });
   const another = (): Promise<RawRedis> => RawRedis.connect(t, server.port);
   const redis = await another();
   t.teardown(() => server.close());
-  return { clock, store, server, redis, another };
+  return { clock, store, server, redis, another, warnings };
 }

@@ -7,7 +7,8 @@ import { ErrorReply, MapReply, OK, type RespReply } from '../../../src/edge/redi
 import { CommandArgs } from '../../../src/edge/redis/resp/command-args.js';
 import { literalPrefix, matchesGlob } from '../../../src/edge/redis/rules/glob.js';
 import { BYTES_PREFIX, bytesOfKey, keyIn, latin1OfKey } from '../../../src/edge/redis/rules/key-names.js';
-import { decimalSum, decimalText, parseInt64 } from '../../../src/edge/redis/rules/numbers.js';
+import { decimalSum } from '../../../src/edge/redis/rules/decimals.js';
+import { parseInt64 } from '../../../src/edge/redis/rules/numbers.js';
 import { replyAt } from './raw-redis.js';
 
 const keyOf = (bytes: string | Uint8Array): string => keyIn(CommandArgs.of([bytes]), 0);
@@ -75,11 +76,21 @@ test('numbers are parsed and formatted as in Redis', (t) => {
   for (const text of ['0', '-1', '9223372036854775807', '-9223372036854775808']) t.is(parseInt64(text), BigInt(text));
   for (const text of ['', ' 1', '1 ', '01', '+1', '-0', '1.0', '9223372036854775808', '1e3', 'x'])
     t.is(parseInt64(text), undefined, text);
-  t.is(decimalText(decimalSum(0.1, 0.2)), '0.3');
-  t.is(decimalText(decimalSum(10.5, 0.1)), '10.6');
-  t.is(decimalText(decimalSum(5.0e3, 2.0e2)), '5200');
-  t.is(decimalText(1e21), '1000000000000000000000');
-  t.is(decimalText(1.5e-7), '0.00000015');
+  for (const [a, b, sum] of [
+    ['0.1', '0.2', '0.3'],
+    ['10.5', '.1', '10.6'],
+    ['5.0e3', '+2.E2', '5200'],
+    ['1e21', '0', '1000000000000000000000'],
+    ['1.5e-7', '0', '0.00000015'],
+    ['9007199254740993', '1', '9007199254740994'],
+    ['-0.25', '-1', '-1.25'],
+    ['-1e-30', '0e999999999', '0'],
+    ['0.999999999999999999', '0', '1'],
+  ] as const)
+    t.is(decimalSum(a, b), sum);
+  for (const text of ['', '.', 'e1', ' 1', '1e', 'nan', '1e5000', '1e-99999999999', '1'.repeat(6_000)])
+    t.throws(() => decimalSum('1', text), { message: 'ERR value is not a valid float' });
+  for (const text of ['-inf', '9e4931']) t.throws(() => decimalSum('9e4931', text), { message: /NaN or Infinity/ });
 });
 
 test('replies are encoded correctly in RESP2 and RESP3', (t) => {

@@ -1,12 +1,16 @@
 /** Tests MULTI, EXEC and DISCARD. */
 import test from 'ava';
 import type { CommandCall } from '../../../src/edge/redis/commands/command.js';
-import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/command-table.js';
+import { execInOrder } from '../../../src/edge/redis/commands/exec.js';
 import { Status, type ErrorReply, type RespReply } from '../../../src/edge/redis/resp/reply.js';
 import { RedisSession } from '../../../src/edge/redis/session.js';
 import { Transaction, type TransactionAnswer } from '../../../src/edge/redis/transaction.js';
 import { encoded, replyText, type DecodedReply } from './raw-redis.js';
 import { startTestEndpoint } from './redis-rig.js';
+
+const toEdit = (): never => {
+  throw new Error('unexpected atomic execution');
+};
 
 test('EXEC runs the queued commands and returns one reply for each', async (t) => {
   const { redis, store } = await startTestEndpoint(t);
@@ -53,11 +57,12 @@ test('nothing is executed after a queuing error, DISCARD or RESET', async (t) =>
 test('EXEC skips the remaining commands once its replies exceed the size limit', async (t) => {
   const large = Buffer.alloc(1024 * 1024);
   const session = new RedisSession(1, 'here', 0);
-  session.transaction = new Transaction();
+  session.transaction = new Transaction(0);
   let done = 0;
   const carryOut = async (): Promise<TransactionAnswer> => ({ reply: [large, (done += 1)], receipt: undefined });
-  for (let i = 0; i < 200; i += 1) session.transaction.enqueue({ bytes: 1, isAlone: false, isWrite: false, carryOut });
-  const replies = (await REDIS_COMMANDS.get('EXEC')!.run({ session } as CommandCall)) as readonly RespReply[];
+  for (let i = 0; i < 200; i += 1)
+    session.transaction.enqueue({ bytes: 1, scope: 'k', isWrite: false, carryOut, toEdit });
+  const replies = (await execInOrder({ session } as CommandCall, session.transaction)) as readonly RespReply[];
   t.is(done, 128);
   t.deepEqual(replies[127], [large, 128]);
   t.regex((replies[128] as ErrorReply).message, /^ERR This command was not executed/);
@@ -65,9 +70,9 @@ test('EXEC skips the remaining commands once its replies exceed the size limit',
 });
 
 test('the MULTI queue is limited to 64 MiB', (t) => {
-  const transaction = new Transaction();
+  const transaction = new Transaction(0);
   const carryOut = async (): Promise<TransactionAnswer> => ({ reply: null, receipt: undefined });
-  const command = { bytes: 1024 * 1024, isAlone: false, isWrite: true, carryOut };
+  const command = { bytes: 1024 * 1024, scope: 'k', isWrite: true, carryOut, toEdit };
   for (let i = 0; i < 63; i += 1) t.deepEqual(transaction.enqueue(command), new Status('QUEUED'));
   t.regex(
     (transaction.enqueue(command) as ErrorReply).message,

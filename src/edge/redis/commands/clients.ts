@@ -57,7 +57,7 @@ function info({ session, endpoint }: CommandCall): RespReply {
     addr: session.address,
     name: session.name,
     age: ageSeconds,
-    db: 0,
+    db: session.database,
     user: session.user ?? 'default',
     resp: session.protocol,
     'lib-name': session.library,

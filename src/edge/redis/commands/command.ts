@@ -34,6 +34,8 @@ export interface Command {
   /** Argument positions of the keys. A negative `last` counts from the end. */
   readonly keys?: readonly [first: number, last: number, step: number];
   readonly isWrite?: true;
+  /** Whether the command can access any key of a database, as SCAN does. */
+  readonly isKeyspaceWide?: true;
   /** Makes the command a pipeline barrier: it waits for earlier commands, and later commands wait for it. */
   readonly isAlone?: true;
   /** Whether the command is allowed before authentication. */

@@ -2,7 +2,8 @@
 import { MapReply, ErrorReply, OK, Status, type RespReply } from '../resp/reply.js';
 import { SYNTAX } from '../rules/set-options.js';
 import { NO_AUTH } from '../error-replies.js';
-import { parseSafeInteger } from '../rules/numbers.js';
+import { NO_SUCH_DATABASE, parseDatabase } from '../rules/databases.js';
+import { NOT_AN_INTEGER, parseInt64, parseSafeInteger } from '../rules/numbers.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import type { CommandCall, Command } from './command.js';
 import { REDIS_VERSION } from './server.js';
@@ -31,7 +32,7 @@ export const CONNECTION: readonly Command[] = [
     summary: 'Authenticates the connection.',
     run: auth,
   },
-  { name: 'SELECT', arity: 2, isAlone: true, summary: 'Selects a database. Only database 0 exists.', run: select },
+  { name: 'SELECT', arity: 2, isAlone: true, summary: 'Selects a database, 0 to 15.', run: select },
   {
     name: 'WAIT',
     arity: 3,
@@ -120,9 +121,11 @@ export function nameIn(words: CommandArgs, at: number): string {
   throw new ErrorReply('ERR Client names cannot contain spaces, newlines or special characters.');
 }
 
-function select({ words }: CommandCall): RespReply {
-  if (parseSafeInteger(words.text(1)) === 0) return OK;
-  throw new ErrorReply('ERR DB index is out of range: only database 0 exists. Use a key prefix instead.');
+function select({ words, session }: CommandCall): RespReply {
+  const database = parseDatabase(words.text(1));
+  if (database === undefined) throw parseInt64(words.text(1)) === undefined ? NOT_AN_INTEGER : NO_SUCH_DATABASE;
+  session.database = database;
+  return OK;
 }
 
 /**

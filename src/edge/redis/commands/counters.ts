@@ -1,13 +1,6 @@
 /** INCR and related commands. Each takes effect exactly once, even if its write is retried. */
-import {
-  parseDecimal,
-  decimalSum,
-  decimalText,
-  isInt64,
-  NOT_A_NUMBER,
-  NOT_AN_INTEGER,
-  parseInt64,
-} from '../rules/numbers.js';
+import { decimalSum } from '../rules/decimals.js';
+import { isInt64, NOT_AN_INTEGER, parseInt64, parseInteger } from '../rules/numbers.js';
 import { changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import { ErrorReply } from '../resp/reply.js';
@@ -19,15 +12,15 @@ const OVERFLOW = new ErrorReply('ERR increment or decrement would overflow');
 export const COUNTERS: readonly Command[] = [
   writeCommand('INCR', 2, 'Increments a value by one.', () => add(1n)),
   writeCommand('DECR', 2, 'Decrements a value by one.', () => add(-1n)),
-  writeCommand('INCRBY', 3, 'Increments a value by an integer.', (words) => add(amountIn(words))),
-  writeCommand('DECRBY', 3, 'Decrements a value by an integer.', (words) => add(-amountIn(words))),
+  writeCommand('INCRBY', 3, 'Increments a value by an integer.', (words) => add(parseInteger(words.text(2)))),
+  writeCommand('DECRBY', 3, 'Decrements a value by an integer.', subtract),
   writeCommand('INCRBYFLOAT', 3, 'Increments a value by a floating-point number.', addDecimal),
 ];
 
-function amountIn(words: CommandArgs): bigint {
-  const amount = parseInt64(words.text(2));
-  if (amount === undefined) throw NOT_AN_INTEGER;
-  return amount;
+function subtract(words: CommandArgs): Edit {
+  const amount = -parseInteger(words.text(2));
+  if (!isInt64(amount)) throw new ErrorReply('ERR decrement would overflow');
+  return add(amount);
 }
 
 function add(amount: bigint): Edit {
@@ -41,14 +34,13 @@ function add(amount: bigint): Edit {
 }
 
 function addDecimal(words: CommandArgs): Edit {
-  const amount = parseDecimal(words.text(2));
-  if (amount === undefined) throw NOT_A_NUMBER;
+  const amount = words.text(2);
   return (held) => {
-    const before = held === null ? 0 : parseDecimal(textOf(held));
-    if (before === undefined) throw NOT_A_NUMBER;
-    const sum = decimalSum(before, amount);
-    if (!Number.isFinite(sum)) throw new ErrorReply('ERR increment would produce NaN or Infinity');
-    const text = decimalText(sum);
+    const text = decimalSum(held === null ? '0' : textOf(held), amount);
+    const nearest = Number(text);
+    // A number stored by the SDK stays a number, unless a double would lose digits before the decimal point.
+    if (typeof held?.value === 'number' && Math.abs(nearest) <= Number.MAX_SAFE_INTEGER)
+      return { reply: decimalSum(String(nearest), '0'), next: { ...held, value: nearest } };
     return { reply: text, next: counted(held, text) };
   };
 }

@@ -24,11 +24,11 @@ function fulcrum(call: CommandCall): RespReply {
 }
 
 function level({ words, session }: CommandCall): RespReply {
-  if (words.count === 2) return session.level ?? DEFAULT;
+  if (words.count === 2) return session.chosenLevel ?? DEFAULT;
   const asked = words.name(2);
   if (!isLevel(asked) && asked !== DEFAULT)
     throw new ErrorReply(`ERR ${words.text(2)} is not a level: ${LEVELS.join(', ')} or ${DEFAULT}.`);
-  session.level = isLevel(asked) ? asked : undefined;
+  session.chosenLevel = isLevel(asked) ? asked : undefined;
   return OK;
 }
 

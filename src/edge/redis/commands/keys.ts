@@ -1,7 +1,7 @@
 /** Generic key commands: existence, deletion and expiry. */
 import type { GetResult } from '../../../client/results.js';
 import { parseConditions, EXPIRY_UNITS, mayExpireAt, timeOf, type ExpiryUnit } from '../rules/expiry-rules.js';
-import { parseSafeInteger } from '../rules/numbers.js';
+import { parseInteger } from '../rules/numbers.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import { Status, type RespReply } from '../resp/reply.js';
 import type { Edit } from '../store/read-modify-write.js';
@@ -82,7 +82,7 @@ function expiring(name: string, summary: string, unitName: string): Command {
 function expire(words: CommandArgs, unit: ExpiryUnit, nowMs: number): Edit {
   const names = Array.from({ length: words.count - 3 }, (_, index) => words.name(index + 3));
   const conditions = parseConditions(names);
-  const atMs = timeOf(parseSafeInteger(words.text(2)), unit, nowMs, words.name(0).toLowerCase());
+  const atMs = timeOf(parseInteger(words.text(2)), unit, nowMs, words.name(0).toLowerCase());
   return (held) =>
     held !== null && mayExpireAt(atMs, held.expiresAtMs, conditions)
       ? { reply: 1, next: { value: held.value, expiresAtMs: atMs } }

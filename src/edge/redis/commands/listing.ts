@@ -1,12 +1,13 @@
 /** SCAN, KEYS, DBSIZE and FLUSHDB. They list keys from enough nodes to cover the entire keyspace. */
 import type { ListKeysOptions } from '../../../client/scan/key-pages.js';
+import { inDatabase, splitStoredKey } from '../rules/databases.js';
 import { literalPrefix, matchesGlob } from '../rules/glob.js';
 import { BYTES_PREFIX, bytesOfKey, latin1OfKey } from '../rules/key-names.js';
 import { parseSafeInteger } from '../rules/numbers.js';
 import { SYNTAX } from '../rules/set-options.js';
 import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandArgs } from '../resp/command-args.js';
-import type { KeyStore } from '../store/key-queues.js';
+import type { RedisSession } from '../session.js';
 import type { CommandCall, Command } from './command.js';
 import { forEach } from './multi-key.js';
 
@@ -19,12 +20,35 @@ const KEYS_MAX = 100_000;
 const PAGE_KEYS_MAX = 1_000;
 
 export const LISTING: readonly Command[] = [
-  { name: 'SCAN', arity: -2, isAlone: true, summary: 'Iterates over keys with a cursor.', run: scan },
-  { name: 'KEYS', arity: 2, isAlone: true, summary: 'Returns up to 100,000 keys that match a pattern.', run: keys },
-  { name: 'DBSIZE', arity: 1, isAlone: true, summary: 'Counts the keys by scanning all of them.', run: dbsize },
-  flushing('FLUSHDB'),
-  flushing('FLUSHALL'),
+  {
+    name: 'SCAN',
+    arity: -2,
+    isAlone: true,
+    isKeyspaceWide: true,
+    summary: 'Iterates over keys with a cursor.',
+    run: scan,
+  },
+  {
+    name: 'KEYS',
+    arity: 2,
+    isAlone: true,
+    isKeyspaceWide: true,
+    summary: 'Returns up to 100,000 keys that match a pattern.',
+    run: keys,
+  },
+  {
+    name: 'DBSIZE',
+    arity: 1,
+    isAlone: true,
+    isKeyspaceWide: true,
+    summary: 'Counts the keys by scanning all of them.',
+    run: dbsize,
+  },
+  flushing('FLUSHDB', 'the selected database', selectedKeys),
+  flushing('FLUSHALL', 'all databases', ({ store }) => store.listKeys()),
 ];
+
+type KeyLister = (session: RedisSession) => AsyncIterable<readonly string[]>;
 
 interface ScanOptions {
   readonly pattern: string;
@@ -40,8 +64,8 @@ async function scan({ words, session, endpoint }: CommandCall): Promise<RespRepl
   if (cursor !== BEGINNING && after === undefined) throw unknownCursor(cursor);
   const found: Uint8Array[] = [];
   let looked = 0;
-  for await (const some of listed(session.store, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
-    if (!isEmpty) for (const key of some) if (isMatch(key, pattern)) found.push(bytesOfKey(key));
+  for await (const some of listed(session, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
+    if (!isEmpty) found.push(...matching(some, session.database, pattern));
     looked += some.length;
     if (looked >= count) return [endpoint.places.keep(some.at(-1)!), found];
   }
@@ -65,8 +89,8 @@ function scanOptionsIn(words: CommandArgs): ScanOptions {
 async function keys({ words, session }: CommandCall): Promise<RespReply> {
   const pattern = words.bytes(1).toString('latin1');
   const found: Uint8Array[] = [];
-  for await (const some of listed(session.store, pattern, {})) {
-    for (const key of some) if (isMatch(key, pattern)) found.push(bytesOfKey(key));
+  for await (const some of listed(session, pattern, {})) {
+    found.push(...matching(some, session.database, pattern));
     if (found.length > KEYS_MAX)
       throw new ErrorReply(`ERR More than ${KEYS_MAX} keys match. Use SCAN to list them in batches.`);
   }
@@ -75,21 +99,29 @@ async function keys({ words, session }: CommandCall): Promise<RespReply> {
 
 async function dbsize({ session }: CommandCall): Promise<RespReply> {
   let count = 0;
-  for await (const some of session.store.listKeys()) count += some.length;
+  for await (const some of selectedKeys(session)) count += some.length;
   return count;
 }
 
-function flushing(name: string): Command {
-  const summary = 'Deletes all keys, not atomically. Fails if there are more than 100,000.';
-  return { name, arity: -1, isAlone: true, isWrite: true, summary, run: flush };
+function flushing(name: string, scope: string, list: KeyLister): Command {
+  const summary = `Deletes the keys of ${scope}, not atomically. Fails if there are more than 100,000.`;
+  return {
+    name,
+    arity: -1,
+    isAlone: true,
+    isKeyspaceWide: true,
+    isWrite: true,
+    summary,
+    run: (call) => flush(call, list),
+  };
 }
 
-/** Deletes every key that the client may read. Deletes nothing if there are more than `KEYS_MAX`. */
-async function flush(call: CommandCall): Promise<RespReply> {
+/** Deletes every listed key that the client may read. Deletes nothing if there are more than `KEYS_MAX`. */
+async function flush(call: CommandCall, list: KeyLister): Promise<RespReply> {
   const { words, session } = call;
   if (words.count > 2 || (words.count === 2 && !['ASYNC', 'SYNC'].includes(words.name(1)))) throw SYNTAX;
   const found: string[] = [];
-  for await (const some of session.store.listKeys()) {
+  for await (const some of list(session)) {
     found.push(...some);
     if (found.length > KEYS_MAX)
       throw new ErrorReply(
@@ -105,13 +137,25 @@ interface Part {
   readonly pageSize?: number | undefined;
 }
 
-function isMatch(key: string, pattern: string): boolean {
-  return pattern === '*' || matchesGlob(pattern, latin1OfKey(key));
+function ofDatabase(stored: readonly string[], database: number): string[] {
+  return stored.filter((key) => splitStoredKey(key).database === database);
 }
 
-/** Yields pages of candidate keys, narrowed to the pattern's literal prefix if it has one. */
+async function* selectedKeys(session: RedisSession): AsyncGenerator<readonly string[], void, undefined> {
+  for await (const some of listed(session, '*', {})) yield ofDatabase(some, session.database);
+}
+
+/** Returns the Redis keys of the stored keys that belong to the database and match the pattern. */
+function matching(stored: readonly string[], selected: number, pattern: string): Uint8Array[] {
+  return stored
+    .map(splitStoredKey)
+    .filter(({ database, key }) => database === selected && (pattern === '*' || matchesGlob(pattern, latin1OfKey(key))))
+    .map(({ key }) => bytesOfKey(key));
+}
+
+/** Yields pages of stored keys that include the selected database's matches, narrowed to the pattern's literal prefix if it has one. */
 async function* listed(
-  store: KeyStore,
+  { store, database }: RedisSession,
   pattern: string,
   { after, pageSize }: Part,
 ): AsyncGenerator<readonly string[], void, undefined> {
@@ -119,10 +163,10 @@ async function* listed(
   // Narrow the scan by prefix only if the prefix is ASCII. Other bytes are encoded differently in text keys and binary
   // keys, so matches would be missed.
   const isPlain = /^[!-~ ]+$/.test(prefix) && !prefix.startsWith(BYTES_PREFIX[0]!);
-  const isPastBytes = after !== undefined && !after.startsWith(BYTES_PREFIX);
+  const isPastBytes = after !== undefined && !after.startsWith(inDatabase(database, BYTES_PREFIX));
   const prefixes = isPlain ? (isPastBytes ? [prefix] : [BYTES_PREFIX + prefix, prefix]) : [''];
   const from = after === undefined ? '' : `${after}\u0000`;
-  for (const one of prefixes) {
+  for (const one of prefixes.map((text) => inDatabase(database, text))) {
     const isWithin = after === undefined || after.startsWith(one);
     const range: ListKeysOptions = { prefix: one, from: isWithin ? from : '' };
     yield* store.listKeys(pageSize === undefined ? range : { ...range, pageSize });

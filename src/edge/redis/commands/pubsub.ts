@@ -3,7 +3,6 @@ import type { RedisSession } from '../session.js';
 import { INVALIDATE, Subscriptions } from '../pubsub/subscriptions.js';
 import { Tracking, type Invalidate } from '../pubsub/tracking.js';
 import { ErrorReply, OK, Push, MultiReply, type RespReply } from '../resp/reply.js';
-import { keyIn } from '../rules/key-names.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import type { CommandCall, Command } from './command.js';
 
@@ -101,7 +100,7 @@ export async function track({ words, session, endpoint }: CommandCall): Promise<
     throw new ErrorReply(
       'ERR RESP2 tracking needs a second connection: use CLIENT TRACKING ON REDIRECT id, or switch with HELLO 3.',
     );
-  session.track(new Tracking(other === undefined ? pushedTo(session) : publishedTo(other), prefixes));
+  session.track(new Tracking(other === undefined ? pushedTo(session) : publishedTo(other), session, prefixes));
   await session.hearing;
   return OK;
 }
@@ -114,7 +113,7 @@ function trackingIn(words: CommandArgs): { readonly redirect?: number; readonly 
     const option = words.name(at);
     if (option === 'BCAST') isBroadcast = true;
     else if (option === 'REDIRECT' && at + 1 < words.count) redirect = Number(words.text((at += 1)));
-    else if (option === 'PREFIX' && at + 1 < words.count) prefixes.push(keyIn(words, (at += 1)));
+    else if (option === 'PREFIX' && at + 1 < words.count) prefixes.push(words.bytes((at += 1)).toString('latin1'));
     else throw new ErrorReply(`ERR CLIENT TRACKING supports REDIRECT, BCAST and PREFIX, not ${option}`);
   }
   if (prefixes.length > 0 && !isBroadcast) throw new ErrorReply('ERR PREFIX option requires BCAST mode to be enabled');

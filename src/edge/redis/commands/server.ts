@@ -1,4 +1,5 @@
 /** Server commands: INFO, CONFIG and TIME. */
+import { DATABASES } from '../rules/databases.js';
 import { matchesGlob } from '../rules/glob.js';
 import { MapReply, ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
@@ -9,7 +10,7 @@ export const REDIS_VERSION = '7.2.0';
 /** Fixed CONFIG GET values for the settings that clients commonly check. */
 const SETTINGS: Readonly<Record<string, string>> = {
   appendonly: 'yes',
-  databases: '1',
+  databases: String(DATABASES),
   maxmemory: '0',
   'maxmemory-policy': 'noeviction',
   'notify-keyspace-events': 'AKE',

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { valueProblem } from '../../../core/limits.js';
 import type { GetResult } from '../../../client/results.js';
 import { EXPIRY_UNITS, parseExpiry, type NewExpiry } from '../rules/expiry-rules.js';
-import { parseSafeInteger } from '../rules/numbers.js';
+import { parseInteger, parseSafeInteger } from '../rules/numbers.js';
 import { parseSetOptions, PLAIN, SYNTAX, type SetOptions } from '../rules/set-options.js';
 import { bytesOfValue, changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
 import type { CommandArgs } from '../resp/command-args.js';
@@ -198,11 +198,11 @@ function strlen(): Edit {
 }
 
 function getrange(words: CommandArgs): Edit {
-  const [from, to] = [parseSafeInteger(words.text(2)), parseSafeInteger(words.text(3))];
+  const [from, to] = [parseInteger(words.text(2)), parseInteger(words.text(3))];
   return (held) => {
     const bytes = bytesOrNull(held) ?? NO_VALUE;
-    const at = (place: number): number => (place < 0 ? Math.max(0, bytes.length + place) : place);
-    return { reply: to < 0 && bytes.length + to < 0 ? NO_VALUE : bytes.subarray(at(from), at(to) + 1), next: held };
+    const at = (place: bigint): number => (place < 0 ? Math.max(0, bytes.length + Number(place)) : Number(place));
+    return { reply: from < 0 && from > to ? NO_VALUE : bytes.subarray(at(from), at(to) + 1), next: held };
   };
 }
 

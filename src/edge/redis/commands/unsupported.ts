@@ -54,8 +54,8 @@ export const UNSUPPORTED_GROUPS: readonly UnsupportedGroup[] = [
     instead: 'Store the value as bytes, and modify it atomically with `update` in the SDK',
   },
   {
-    what: 'atomic transactions',
-    names: 'WATCH UNWATCH MSETNX RENAME RENAMENX COPY MOVE SWAPDB',
+    what: 'multi-key transactions',
+    names: 'MSETNX RENAME RENAMENX COPY MOVE SWAPDB',
     instead: 'Use SET key new IFEQ old for compare-and-set, and store data that must change together in one value',
   },
   {

@@ -1,15 +1,15 @@
 /**
- * Keyspace notifications. `__keyspace@0__:KEY` carries the event name, and `__keyevent@0__:EVENT` carries the key. The
- * only events are `set` and `del`; expiry is reported as `del`.
+ * Keyspace notifications. `__keyspace@DB__:KEY` carries the event name, and `__keyevent@DB__:EVENT` carries the key.
+ * The only events are `set` and `del`; expiry is reported as `del`.
  */
 import type { KeyListener } from '../../../client/watch/key-listener.js';
 import { compareBallots, type Ballot } from '../../../core/register/ballot.js';
 import type { KeyChange } from '../../../core/watch/change-history.js';
+import { parseDatabase, splitStoredKey } from '../rules/databases.js';
 import { matchesGlob } from '../rules/glob.js';
 import { latin1OfKey } from '../rules/key-names.js';
 
-const KEYSPACE = '__keyspace@0__:';
-const KEYEVENT = '__keyevent@0__:';
+const KEY_CHANNEL = /^__key(?:space|event)@(\d+)__:/;
 /** The channel on which RESP2 clients receive cache invalidations. */
 export const INVALIDATE = '__redis__:invalidate';
 /** Number of keys tracked for deduplication, which is needed because every replica reports each change. */
@@ -27,7 +27,7 @@ export class Subscriptions implements Pick<KeyListener, 'changed'> {
 
   /** Whether Fulcrum can publish on this channel. */
   static isChannel(name: string): boolean {
-    return [KEYSPACE, KEYEVENT, INVALIDATE].some((one) => name.startsWith(one));
+    return name.startsWith(INVALIDATE) || parseDatabase(KEY_CHANNEL.exec(name)?.[1] ?? '') !== undefined;
   }
 
   get count(): number {
@@ -37,9 +37,10 @@ export class Subscriptions implements Pick<KeyListener, 'changed'> {
   changed(changes: readonly KeyChange[]): void {
     for (const change of changes) {
       if (!this.#isNewChange(change)) continue;
-      const [key, event] = [latin1OfKey(change.key), change.deleted ? 'del' : 'set'];
-      this.#publish(KEYSPACE + key, event);
-      this.#publish(KEYEVENT + event, key);
+      const { database, key: name } = splitStoredKey(change.key);
+      const [key, event] = [latin1OfKey(name), change.deleted ? 'del' : 'set'];
+      this.#publish(`__keyspace@${database}__:${key}`, event);
+      this.#publish(`__keyevent@${database}__:${event}`, key);
     }
   }
 

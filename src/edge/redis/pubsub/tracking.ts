@@ -4,7 +4,8 @@
  */
 import type { KeyListener } from '../../../client/watch/key-listener.js';
 import type { KeyChange } from '../../../core/watch/change-history.js';
-import { bytesOfKey } from '../rules/key-names.js';
+import { splitStoredKey } from '../rules/databases.js';
+import { bytesOfKey, latin1OfKey } from '../rules/key-names.js';
 
 /** Maximum number of tracked keys per connection. Exceeding it invalidates the client's entire cache. */
 const READ_MAX = 100_000;
@@ -14,22 +15,25 @@ export type Invalidate = (keys: readonly Uint8Array[] | null) => void;
 
 export class Tracking implements KeyListener {
   readonly #read = new Set<string>();
+  /** In BCAST mode, the databases from which the client may have cached values. */
+  readonly #readDatabases = new Set<number>();
 
   constructor(
     private readonly tell: Invalidate,
-    /** Prefixes for BCAST mode. If omitted, the keys that the connection reads are tracked. */
+    private readonly connection: { readonly database: number },
+    /** Prefixes for BCAST mode, as Latin-1. If omitted, the keys that the connection reads are tracked. */
     private readonly prefixes?: readonly string[],
   ) {}
 
   /** Tracks a key. Call this before reading the key, so that a concurrent write is not missed. */
   reads(key: string): void {
-    if (this.prefixes !== undefined) return;
+    if (this.prefixes !== undefined) return void this.#readDatabases.add(splitStoredKey(key).database);
     if (this.#read.size >= READ_MAX) this.missed();
     this.#read.add(key);
   }
 
   changed(changes: readonly KeyChange[]): void {
-    const told = changes.flatMap(({ key }) => (this.#isCached(key) ? [bytesOfKey(key)] : []));
+    const told = changes.flatMap(({ key }) => (this.#isCached(key) ? [bytesOfKey(splitStoredKey(key).key)] : []));
     if (told.length > 0) this.tell(told);
   }
 
@@ -39,7 +43,11 @@ export class Tracking implements KeyListener {
     this.tell(null);
   }
 
-  #isCached(key: string): boolean {
-    return this.prefixes?.some((prefix) => key.startsWith(prefix)) ?? this.#read.delete(key);
+  #isCached(stored: string): boolean {
+    if (this.prefixes === undefined) return this.#read.delete(stored);
+    const { database, key } = splitStoredKey(stored);
+    if (database !== this.connection.database && !this.#readDatabases.has(database)) return false;
+    const name = latin1OfKey(key);
+    return this.prefixes.some((prefix) => name.startsWith(prefix));
   }
 }

@@ -1,5 +1,5 @@
 /** Encodes RESP replies into large buffers, so that many replies need only one socket write. */
-import { ErrorReply, MapReply, Push, MultiReply, Status, type Protocol, type RespReply } from './reply.js';
+import { ErrorReply, MapReply, Push, MultiReply, NULL_ARRAY, Status, type Protocol, type RespReply } from './reply.js';
 
 const SLAB_BYTES = 64 * 1024;
 /** Space reserved for a bulk string's length prefix and line endings. */
@@ -42,6 +42,7 @@ export class ReplyWriter {
     if (reply instanceof MapReply) this.#fields(reply, protocol);
     else if (reply instanceof MultiReply) for (const one of reply.replies) this.write(one, protocol);
     else if (reply instanceof Push) this.#list(protocol === 3 ? '>' : '*', reply.parts, protocol);
+    else if (reply === NULL_ARRAY) this.#line(protocol === 3 ? '_' : '*-1');
     else this.#list('*', reply, protocol);
   }
 

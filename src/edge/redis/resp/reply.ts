@@ -21,6 +21,9 @@ export class Status {
 
 export const OK = new Status('OK');
 
+/** The reply of an EXEC whose watched key has changed. It is recognized by identity and sent as a null array. */
+export const NULL_ARRAY: readonly RespReply[] = Object.freeze([]);
+
 /** A RESP error: an upper-case code and a message, on one line. */
 export class ErrorReply extends Error {
   constructor(line: string) {

@@ -1,7 +1,10 @@
 /** Parses and evaluates Redis expiry options. Times are in Unix milliseconds. */
-import { isTtl } from '../../../core/limits.js';
+import { TTL_MS_MAX } from '../../../core/limits.js';
 import { ErrorReply } from '../resp/reply.js';
-import { parseSafeInteger } from './numbers.js';
+import { isInt64, parseInteger } from './numbers.js';
+
+/** The longest TTL that is stored: the cluster's limit, less a day for clock differences. */
+const LONGEST_TTL_MS = TTL_MS_MAX - 24 * 3_600_000;
 
 /** The expiry of a new value. `never` removes any TTL, and `keep` retains the previous value's expiry. */
 export type NewExpiry = 'never' | 'keep' | { readonly atMs: number };
@@ -22,19 +25,20 @@ export const EXPIRY_UNITS: ReadonlyMap<string, ExpiryUnit> = new Map([
 
 /** Parses the argument of an expiry option. Throws the Redis error unless it is a positive integer. */
 export function parseExpiry(text: string, unit: ExpiryUnit, nowMs: number, command: string): { readonly atMs: number } {
-  const amount = parseSafeInteger(text);
+  const amount = parseInteger(text);
   if (amount <= 0) throw invalidTime(command);
   return { atMs: timeOf(amount, unit, nowMs, command) };
 }
 
 /**
- * Converts a TTL or timestamp argument to an expiry time in Unix milliseconds. Throws "invalid expire time" if it is
- * out of range.
+ * Converts a TTL or timestamp argument to an expiry time in Unix milliseconds, capped at the longest TTL. Throws
+ * "invalid expire time" if it overflows 64 bits, as Redis does.
  */
-export function timeOf(amount: number, { ms, isAbsolute }: ExpiryUnit, nowMs: number, command: string): number {
-  const atMs = amount * ms + (isAbsolute ? 0 : nowMs);
-  if (Number.isSafeInteger(atMs) && isTtl(Math.max(0, Math.ceil(atMs - nowMs)))) return atMs;
-  throw invalidTime(command);
+export function timeOf(amount: bigint, { ms, isAbsolute }: ExpiryUnit, nowMs: number, command: string): number {
+  const amountMs = amount * BigInt(ms);
+  const atMs = amountMs + BigInt(isAbsolute ? 0 : nowMs);
+  if (!isInt64(amountMs) || !isInt64(atMs)) throw invalidTime(command);
+  return Math.min(Number(atMs), nowMs + LONGEST_TTL_MS);
 }
 
 /** Conditions accepted by EXPIRE and its variants. */

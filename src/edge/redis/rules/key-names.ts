@@ -37,7 +37,7 @@ export function latin1OfKey(key: string): string {
  * Whether a stored key is an escaped Redis key: `$bytes:` followed only by characters up to U+00FF. The prefix alone is
  * not enough, because SDK users can write keys that start with it.
  */
-function isEscaped(key: string): boolean {
+export function isEscaped(key: string): boolean {
   // oxlint-disable-next-line no-control-regex
   return key.startsWith(BYTES_PREFIX) && /^[\u0000-\u00ff]*$/.test(key);
 }

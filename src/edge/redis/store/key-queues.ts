@@ -17,6 +17,7 @@ import {
   type EditResult,
   type AsyncEdit,
   type KnownValue,
+  type RequiredVersion,
   type WaitingEdit,
 } from './read-modify-write.js';
 
@@ -156,6 +157,19 @@ export class KeyQueues {
         const left = before?.kind === 'change' ? ((await before.done) as KnownValue | undefined) : undefined;
         return applyChanges(this.parts, { key, level, waiting: turn.waiting, known: left ?? guess });
       });
+    });
+  }
+
+  /** Like `change`, but rejects with `VersionChanged` unless the key has the required version. It is never batched. */
+  changeIfAt(key: string, change: AsyncEdit, asked: RequestedLevel, required: RequiredVersion): Promise<EditResult> {
+    const level = asked === 'ALL' ? 'ALL' : 'QUORUM';
+    const turn = new KeyBatch('change', level);
+    turn.isOpen = false;
+    return new Promise((resolve, reject) => {
+      const waiting = [{ change, resolve, reject }];
+      void this.#enqueue(key, turn, this.#last.get(key), () =>
+        applyChanges(this.parts, { key, level, waiting, known: undefined, required }),
+      );
     });
   }
 

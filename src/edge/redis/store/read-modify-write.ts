@@ -60,7 +60,17 @@ interface ChangePlan {
   readonly waiting: readonly WaitingEdit[];
   /** The expected current value. If it is correct, no read is needed. */
   readonly known: KnownValue | undefined;
+  /** If set, the edits fail with `VersionChanged` unless the key has this version. `known` must then be undefined. */
+  readonly required?: RequiredVersion;
 }
+
+/** A version as returned by a read, which includes the version of a deletion. */
+export interface RequiredVersion {
+  readonly version: string | undefined;
+}
+
+/** The key no longer has the required version. Nothing was written. */
+export class VersionChanged extends Error {}
 
 /** Errors after which nothing was written and the edits are retried. */
 const RETRY_CODES: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD'];
@@ -90,6 +100,7 @@ class ReadModifyWrite {
     if (known !== undefined) return known;
     for (let attempt = 0; ; attempt += 1) {
       const { found, value, expiresAtMs, version, receipt } = await this.#read();
+      if (this.plan.required !== undefined && version !== this.plan.required.version) throw new VersionChanged();
       const held = found ? { value, expiresAtMs } : null;
       const standing = { held, version: found && version !== undefined ? version : 'absent' };
       const done = await this.#try(standing, receipt);

@@ -1,0 +1,50 @@
+/** Runs a command, or queues it for EXEC. */
+import { keyPositions, type Command, type CommandCall } from './commands/command.js';
+import { replyFailure } from './error-replies.js';
+import type { CommandArgs } from './resp/command-args.js';
+import type { RespReply } from './resp/reply.js';
+import { inDatabase, parseDatabase } from './rules/databases.js';
+import { keyIn } from './rules/key-names.js';
+import type { AsyncEdit } from './store/read-modify-write.js';
+import { combinedScope, SEVERAL_KEYS, type KeyScope, type Transaction } from './transaction.js';
+
+export function carryOut(command: Command, call: CommandCall): RespReply | Promise<RespReply> {
+  trackReads(command, call);
+  return command.run(call);
+}
+
+/** Queues a command and returns the reply to that. */
+export function enqueue(transaction: Transaction, command: Command, call: CommandCall): RespReply {
+  const { words } = call;
+  if (command.name === 'SELECT') transaction.database = parseDatabase(words.text(1)) ?? transaction.database;
+  return transaction.enqueue({
+    bytes: words.bytesInAll,
+    scope: scopeOf(command, words, transaction.database),
+    isWrite: command.isWrite === true,
+    carryOut: async () => {
+      try {
+        return { reply: await carryOut(command, call), receipt: call.receipt };
+      } catch (error) {
+        return { reply: replyFailure(error), receipt: call.receipt };
+      }
+    },
+    toEdit: () => editOf(command, call),
+  });
+}
+
+function editOf(command: Command, call: CommandCall): AsyncEdit {
+  trackReads(command, call);
+  return (held, nowMs) => command.edit!(call.words, nowMs)(held, nowMs);
+}
+
+function scopeOf(command: Command, words: CommandArgs, database: number): KeyScope {
+  if (command.isKeyspaceWide === true) return SEVERAL_KEYS;
+  return keyPositions(command, words)
+    .map((at): KeyScope => inDatabase(database, keyIn(words, at)))
+    .reduce(combinedScope, undefined);
+}
+
+function trackReads(command: Command, { words, session }: CommandCall): void {
+  if (session.tracking === undefined || command.isWrite === true) return;
+  for (const at of keyPositions(command, words)) session.tracking.reads(session.storedKey(words, at));
+}
