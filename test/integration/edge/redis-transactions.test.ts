@@ -15,7 +15,7 @@ async function endpoint(t: ExecutionContext, ...flags: string[]): Promise<RawRed
 }
 
 test.serial('two endpoints hand out a one-time token once and lose no increment', async (t) => {
-  const both = await Promise.all([endpoint(t), endpoint(t, '--level', 'ONE', '--max-age', '1m')]);
+  const both = [await endpoint(t), await endpoint(t, '--level', 'ONE', '--max-age', '1m')] as const;
   const [first, second] = both;
   let collected = 0;
   for (let round = 0; round < ROUNDS; round += 1) {

@@ -1,7 +1,7 @@
 /** Parses the options of SET. */
 import { ErrorReply } from '../resp/reply.js';
 import type { CommandArgs } from '../resp/command-args.js';
-import { EXPIRY_UNITS, parseExpiry, type ExpiryUnit, type NewExpiry } from './expiry-rules.js';
+import { EXPIRY_UNITS, parseExpiry, type NewExpiry } from './expiry-rules.js';
 
 export interface SetOptions {
   /** `absent` for NX, `present` for XX, or the expected value for IFEQ. */
@@ -18,27 +18,30 @@ export const SYNTAX = new ErrorReply('ERR syntax error');
 /** Parses the options, resolving TTLs against the Unix time `nowMs`. Throws the Redis error if they are invalid. */
 export function parseSetOptions(words: CommandArgs, nowMs: number): SetOptions {
   if (words.count === 3) return PLAIN;
-  let { condition, get, expiry } = PLAIN;
-  let hasExpiry = false;
+  let { condition, get } = PLAIN;
+  // As in Redis, an option may be repeated, and the time is checked after the syntax.
+  let expiryAt: number | undefined;
   for (let at = 3; at < words.count; at += 1) {
     const name = words.name(at);
-    const unit = EXPIRY_UNITS.get(name);
+    const hasArgument = at + 1 < words.count;
     if (name === 'GET') get = true;
-    else if (unit !== undefined || name === 'KEEPTTL') {
-      if (hasExpiry) throw SYNTAX;
-      hasExpiry = true;
-      expiry = unit === undefined ? 'keep' : expiryIn(words, (at += 1), unit, nowMs);
-    } else {
-      if (condition !== undefined) throw SYNTAX;
-      if (name === 'IFEQ' && at + 1 < words.count) condition = words.bytes((at += 1));
-      else if (name === 'NX' || name === 'XX') condition = name === 'NX' ? 'absent' : 'present';
-      else throw SYNTAX;
-    }
+    else if (name === 'KEEPTTL' || (EXPIRY_UNITS.has(name) && hasArgument)) {
+      if (expiryAt !== undefined && words.name(expiryAt) !== name) throw SYNTAX;
+      expiryAt = at;
+      if (name !== 'KEEPTTL') at += 1;
+    } else if (name === 'IFEQ' && hasArgument && condition === undefined) condition = words.bytes((at += 1));
+    else condition = existenceCondition(name, condition);
   }
-  return { condition, get, expiry };
+  return { condition, get, expiry: expiryAt === undefined ? 'never' : expiryIn(words, expiryAt, nowMs) };
 }
 
-function expiryIn(words: CommandArgs, at: number, unit: ExpiryUnit, nowMs: number): NewExpiry {
-  if (at >= words.count) throw SYNTAX;
-  return parseExpiry(words.text(at), unit, nowMs, 'set');
+function existenceCondition(name: string, before: SetOptions['condition']): 'absent' | 'present' {
+  const condition = name === 'NX' ? 'absent' : 'present';
+  if ((name !== 'NX' && name !== 'XX') || (before ?? condition) !== condition) throw SYNTAX;
+  return condition;
+}
+
+function expiryIn(words: CommandArgs, at: number, nowMs: number): NewExpiry {
+  const unit = EXPIRY_UNITS.get(words.name(at));
+  return unit === undefined ? 'keep' : parseExpiry(words.text(at + 1), unit, nowMs, 'set');
 }
