@@ -33,13 +33,14 @@ export function enqueue(transaction: Transaction, command: Command, call: Comman
 }
 
 function editOf(command: Command, call: CommandCall): AsyncEdit {
+  if (command.script !== undefined) return command.script.toEdit(call);
   trackReads(command, call);
   return (held, nowMs) => command.edit!(call.words, nowMs)(held, nowMs);
 }
 
 function scopeOf(command: Command, words: CommandArgs, database: number): KeyScope {
   if (command.isKeyspaceWide === true) return SEVERAL_KEYS;
-  return keyPositions(command, words)
+  return (command.script?.keyPositions(words) ?? keyPositions(command, words))
     .map((at): KeyScope => inDatabase(database, keyIn(words, at)))
     .reduce(combinedScope, undefined);
 }

@@ -1,4 +1,5 @@
 /** Tests the atomicity of one-key transactions, WATCH, and the order of multi-key transactions. */
+import { createHash } from 'node:crypto';
 import test from 'ava';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { encoded, replyText } from './raw-redis.js';
@@ -116,4 +117,17 @@ test('strict transactions refuse several keys before any effect', async (t) => {
     t.regex(replyText(await redis.transact(...lines)), /^-EXECABORT .* several keys/);
   t.deepEqual(store.calls, []);
   t.deepEqual(await redis.transact('SELECT 2', 'MSET a 1 a 2', 'MGET a a'), ['OK', 'OK', ['2', '2']]);
+});
+
+test('a script is atomic with the other commands on its key', async (t) => {
+  const { redis, store } = await startTestEndpoint(t, { strictTransactions: true });
+  const script = "return(redis.call('INCR',KEYS[1]))";
+  const sha = createHash('sha1').update(script).digest('hex');
+  await redis.say('SELECT 1');
+  const lines = [`SCRIPT LOAD ${script}`, 'SET n 5', `EVALSHA ${sha} 1 n`, 'EVAL return(1) -1', `EVAL ${script} 1 n`];
+  t.deepEqual(await redis.transact(...lines, 'GET n'), [sha, 'OK', 6, "-ERR Number of keys can't be negative", 7, '7']);
+  t.deepEqual(store.calls, ['get $bytes:db1:n', 'compareAndSet $bytes:db1:n']);
+  t.regex(replyText(await redis.transact('GET n', `EVAL ${script} 1 m`)), /^-EXECABORT .* several keys/);
+  for (const line of ['WATCH n', 'INCR n']) await redis.say(line);
+  t.is(await redis.transact(`EVAL ${script} 1 n`), null);
 });

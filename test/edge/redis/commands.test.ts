@@ -65,7 +65,7 @@ test('substring, GETDEL, GETEX and DELIFEQ commands read and modify values', (t)
     ['GETRANGE a 5 100', 'World'],
     ['GETRANGE a 5 4', ''],
     ['GETRANGE a -100 -50', 'H'],
-['GETRANGE a -50 -100', ''],
+    ['GETRANGE a -50 -100', ''],
     ['GETRANGE none 0 -1', ''],
     ['SETRANGE a 5 There', 10],
     ['GET a', 'HelloThere'],

@@ -14,6 +14,7 @@ import { startRedisProcess } from './redis-process.js';
 /** Redis 7 added the EXPIRE conditions and SET with both NX and GET. */
 const HAS_REDIS_7 = Number(/v=(\d+)/.exec(String(spawnSync('redis-server', ['--version']).stdout))?.[1]) >= 7;
 const withRedis = HAS_REDIS_7 ? test.serial : test.serial.skip;
+/** Set FULCRUM_REDIS_SEED to try other commands. */
 const SEED = Number(process.env['FULCRUM_REDIS_SEED'] ?? 1);
 
 async function startRealRedis(t: ExecutionContext): Promise<RawRedis> {

@@ -10,7 +10,8 @@ const INT64_MAX = '9223372036854775807';
 const INT64_MIN = '-9223372036854775808';
 
 const anyOf = (...words: (Word | Words)[]): Arbitrary<Word | Words> => fc.constantFrom(...words);
-const KEY = fc.constantFrom<Word>('a', 'ab', 'é', '$bytes:db1:a', Buffer.from('db1:ÿ', 'latin1'));
+const KEYS: Words = ['a', 'ab', 'é', '$bytes:db1:a', Buffer.from('db1:ÿ', 'latin1')];
+const KEY = fc.constantFrom(...KEYS);
 const VALUE = anyOf('', '0', '7', '-3', '007', '1.5', ' 1', 'text', Buffer.of(0, 255), INT64_MAX, INT64_MIN);
 const INTEGER = anyOf(0, 1, -1, 5, -20, '1.0', 'x', INT64_MAX, INT64_MIN);
 const OFFSET = anyOf(0, 1, 3, 30, -1, -2, -30, 'x');
@@ -63,7 +64,7 @@ export function randomSteps(nowMs: number): Arbitrary<readonly Words[]> {
     { weight: 1, arbitrary: command('MSET', KEY, VALUE, KEY, fc.oneof(VALUE, anyOf([]))) },
     { weight: 1, arbitrary: command('INCRBYFLOAT', 'float', FLOAT) },
     { weight: 1, arbitrary: command('SELECT', anyOf(0, 0, 1, 1, 15, 16, -1, 'x')) },
-    { weight: 1, arbitrary: command(anyOf('DBSIZE', 'PING', ['KEYS', '*'], ['KEYS', 'a*'], ['KEYS', 'db?:*'])) },
+    { weight: 1, arbitrary: command(anyOf('PING', ['KEYS', '*'], ['KEYS', 'a*'], ['KEYS', 'db?:*'])) },
   );
   const transaction = (commands: Arbitrary<Words>): Arbitrary<Words[]> =>
     fc
@@ -82,6 +83,8 @@ export function randomSteps(nowMs: number): Arbitrary<readonly Words[]> {
     { weight: 10, arbitrary: transaction(anyCommand) },
     { weight: 10, arbitrary: KEY.chain((key) => transaction(keyCommands(key, nowMs))) },
     { weight: 10, arbitrary: watched },
+    // Redis counts an expired key until a command accesses it.
+    { weight: 2, arbitrary: fc.constant([['EXISTS', ...KEYS], ['DBSIZE']]) },
     { weight: 1, arbitrary: command(anyOf('FLUSHDB', 'FLUSHALL')).map((words) => [words]) },
     {
       weight: 1,

@@ -4,7 +4,7 @@ import type { ServerContext } from '../server-context.js';
 import { ErrorReply, type RespReply } from '../resp/reply.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import type { RedisSession } from '../session.js';
-import type { Edit, KnownValue } from '../store/read-modify-write.js';
+import type { AsyncEdit, Edit, KnownValue } from '../store/read-modify-write.js';
 
 export interface CommandCall {
   readonly words: CommandArgs;
@@ -47,6 +47,11 @@ export interface Command {
   readonly amidMulti?: 'atOnce' | 'refused';
   /** The command's effect if it names one distinct key. Transactions and scripts combine these into one write. */
   readonly edit?: EditParser;
+  /** Replaces `keys` and `edit` in a transaction for a script, whose arguments state how many keys it has. */
+  readonly script?: {
+    readonly keyPositions: (words: CommandArgs) => number[];
+    readonly toEdit: (call: CommandCall) => AsyncEdit;
+  };
   /** Executes the command. A thrown error becomes an error reply. */
   readonly run: (call: CommandCall) => RespReply | Promise<RespReply>;
 }

@@ -14,11 +14,13 @@ const SEVERAL_KEYS = new ErrorReply(
   'ERR A script can use only one key. The script was not run. Store data that must change together in one value.',
 );
 
+const EVALUATE: Pick<Command, 'run' | 'script'> = { run: evaluate, script: { keyPositions, toEdit: queuedEdit } };
+
 export const SCRIPTS: readonly Command[] = [
-  { name: 'EVAL', arity: -3, isWrite: true, summary: 'Runs a Lua script atomically on one key.', run: evaluate },
-  { name: 'EVALSHA', arity: -3, isWrite: true, summary: 'Runs a cached Lua script.', run: evaluate },
-  { name: 'EVAL_RO', arity: -3, summary: 'Runs a read-only Lua script.', run: evaluate },
-  { name: 'EVALSHA_RO', arity: -3, summary: 'Runs a cached read-only Lua script.', run: evaluate },
+  { name: 'EVAL', arity: -3, isWrite: true, summary: 'Runs a Lua script atomically on one key.', ...EVALUATE },
+  { name: 'EVALSHA', arity: -3, isWrite: true, summary: 'Runs a cached Lua script.', ...EVALUATE },
+  { name: 'EVAL_RO', arity: -3, summary: 'Runs a read-only Lua script.', ...EVALUATE },
+  { name: 'EVALSHA_RO', arity: -3, summary: 'Runs a cached read-only Lua script.', ...EVALUATE },
   { name: 'SCRIPT', arity: -2, isAlone: true, summary: 'Manages the script cache of this endpoint.', run: manage },
 ];
 
@@ -29,6 +31,17 @@ async function evaluate(call: CommandCall): Promise<RespReply> {
   const key = session.storedKey(words, FIRST_KEY);
   session.tracking?.reads(key);
   return recordReceipt(call, await session.turns.change(key, edit, session.level)).reply;
+}
+
+function queuedEdit({ words, session, endpoint }: CommandCall): AsyncEdit {
+  session.tracking?.reads(session.storedKey(words, FIRST_KEY));
+  return scriptEdit(words, endpoint);
+}
+
+/** Returns no positions if the key count is invalid, which is reported when the command runs. */
+function keyPositions(words: CommandArgs): number[] {
+  const count = Number(parseInt64(words.text(2)) ?? 0);
+  return count > words.count - FIRST_KEY ? [] : Array.from({ length: count }, (_, at) => FIRST_KEY + at);
 }
 
 /** Parses EVAL or one of its variants into an edit of the script's key. */

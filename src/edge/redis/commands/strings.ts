@@ -145,8 +145,12 @@ function getex(words: CommandArgs, nowMs: number): Edit {
   const name = words.name(2);
   const unit = EXPIRY_UNITS.get(name);
   if (words.count !== (unit === undefined ? 3 : 4) || (unit === undefined && name !== 'PERSIST')) throw SYNTAX;
-  const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, nowMs, 'getex');
-  return (held) => ({ reply: bytesOrNull(held), next: held && expiring(held.value, expiry, held) });
+  return (held) => {
+    // As in Redis, the time is checked only if the key exists.
+    if (held === null) return { reply: null, next: null };
+    const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, nowMs, 'getex');
+    return { reply: bytesOfValue(held.value), next: expiring(held.value, expiry, held) };
+  };
 }
 
 function bytesOrNull(held: ExpiringValue | null): Uint8Array | null {
