@@ -23,7 +23,7 @@ export interface CommandCall {
 }
 
 /** Parses a command into its effect on one key, resolving TTLs against `nowMs`. Throws if an argument is invalid. */
-export type EditParser = (words: CommandArgs, nowMs: number) => Edit;
+type EditParser = (words: CommandArgs, nowMs: number) => Edit;
 
 export interface Command {
   readonly name: string;

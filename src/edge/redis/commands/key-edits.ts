@@ -6,7 +6,7 @@ import { COUNTERS } from './counters.js';
 import { KEYS } from './keys.js';
 import { STRINGS } from './strings.js';
 
-export interface KeyEdit {
+interface KeyEdit {
   /** The Redis key, as a view into the command's arguments. */
   readonly key: Uint8Array;
   readonly isWrite: boolean;

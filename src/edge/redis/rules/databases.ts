@@ -12,7 +12,7 @@ export const DATABASES = 16;
 
 const PREFIX = /^\$bytes:db([1-9]|1[0-5]):/;
 
-export interface DatabaseKey {
+interface DatabaseKey {
   readonly database: number;
   /** The key as database 0 would store it. */
   readonly key: string;
