@@ -20,7 +20,7 @@ test('the Redis endpoint enforces authentication and permissions, with and witho
   t.is(await anybody.get('shop/1'), 'carrots', 'without users everybody may read');
 
   const admin = await cluster.admin();
-  const ada = await admin.addUser('ada', { read: ['shop/'], write: ['shop/carts/'] });
+  const ada = await admin.addUser('ada', { read: ['shop/', '$bytes:db1:'], write: ['shop/carts/', '$bytes:db1:'] });
   await until(async () =>
     anybody.get('shop/1').then(
       () => false,
@@ -43,4 +43,12 @@ test('the Redis endpoint enforces authentication and permissions, with and witho
       await t.throwsAsync(redis.eval(read, 1, 'lab/1'), { message: /^NOPERM .*read/ });
     }
   }
+
+  const redis = as(late.port, ada);
+  await t.throwsAsync(redis.multi().get('shop/1').del('shop/1').exec(), { message: /^NOPERM .*write/ });
+  await redis.select(1);
+  t.is(await redis.set('lab/1', 'mine'), 'OK');
+  t.deepEqual(await redis.keys('*'), ['lab/1']);
+  await redis.select(2);
+  await t.throwsAsync(redis.get('shop/1'), { message: /^NOPERM .*read/ });
 });
