@@ -51,7 +51,7 @@ test.serial('clock and disk faults can be injected, confirmed and healed', async
 
   await t.throwsAsync(setClock(address, { offsetMs: 1e15, driftPpm: 0 }), { code: 'INVALID_ARGUMENT' });
   await t.throwsAsync(setDisk(address, { stalled: false, writeDelayMs: -1 }), { code: 'INVALID_ARGUMENT' });
-  t.throws(() => slowDisk(cluster, 'n7', 1), { code: 'INVALID_ARGUMENT', message: /only n1, n2, n3/ });
+  t.throws(() => slowDisk(cluster, 'n7', 1), { code: 'INVALID_ARGUMENT', message: /The nodes are n1, n2, n3/ });
 });
 
 test.serial('a power cut loses unsynced writes but no acknowledged write', async (t) => {
