@@ -38,6 +38,12 @@ const NODE: Schema = {
       description: 'the name of the node, 1 to 64 letters, digits, "-" or "_"',
       examples: ['n1'],
     },
+    zone: {
+      type: 'string',
+      pattern: NAME_PATTERN,
+      description: 'the name of a rack or availability zone, 1 to 64 letters, digits, "-" or "_"',
+      examples: ['eu-west-1a'],
+    },
     address: address('host:port for gRPC, where clients and the other nodes reach this node', GRPC_PORT_FIRST),
     http: address('host:port for HTTP: /healthz, /readyz, /metrics and /live', HTTP_PORT_FIRST),
     redis: address("host:port of the node's Redis endpoint", REDIS_PORT),

@@ -12,6 +12,8 @@ import { withoutUnknownFields, withUnknownFields } from './unknown-fields.js';
 
 export interface NodeTopology {
   readonly id: string;
+  /** The node's failure domain, such as a rack or an availability zone. Either all nodes have one, or none. */
+  readonly zone?: string | undefined;
   /** host:port of the gRPC server. `listen`, `advertise` and `dial` override it for specific uses. */
   readonly address: string;
   /** The host to bind to. Defaults to the hosts in `address` and `http`. */
