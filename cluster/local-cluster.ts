@@ -40,6 +40,8 @@ const LEAVE_TIMEOUT_MS = 10_000;
 /** The addresses and process state of one node of a {@link LocalCluster}, at the time they were read. */
 export interface ClusterNode {
   readonly id: string;
+  /** The node's zone; absent in a cluster without zones. */
+  readonly zone?: string | undefined;
   /** The host:port at which clients reach the node's gRPC server. */
   readonly address: string;
   /** The host:port that serves /healthz, /readyz and /metrics. */
@@ -49,6 +51,12 @@ export interface ClusterNode {
   /** Absolute path of the folder that holds the node's data and node.log. */
   readonly folder: string;
   readonly running: boolean;
+}
+
+/** Options of {@link LocalCluster.add}. */
+export interface AddNodeOptions extends ChangeMembersOptions {
+  /** The new node's zone, in a cluster with zones. Default: the zone with the fewest nodes. */
+  readonly zone?: string | undefined;
 }
 
 /** The processes and resources of a started cluster. */
@@ -107,8 +115,11 @@ export class LocalCluster implements AsyncDisposable {
 
   /** The current addresses and process state of each node. Read this again after a restart, which changes the pid. */
   get nodes(): readonly ClusterNode[] {
+    // Zones come from the cluster file, because they can change while a node runs.
+    const zones = new Map(this.#cluster.topology.nodes.map(({ id, zone }) => [id, zone]));
     return [...this.#children.values()].map(({ node, pid, folder, exit }) => ({
       id: node.id,
+      ...(zones.get(node.id) === undefined ? {} : { zone: zones.get(node.id) }),
       address: clientAddress(node),
       http: node.http,
       pid,
@@ -162,11 +173,11 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /** Starts a new node and rebalances keys onto it. Resolves with the node's ID when rebalancing is complete. */
-  async add(options: ChangeMembersOptions = {}): Promise<string> {
+  async add({ zone, ...options }: AddNodeOptions = {}): Promise<string> {
     const grown = await this.#rewrite(async (topology) => {
       const [grpc, http] = (await randomFreePorts(2)) as [number, number];
       const id = nextId({ ...topology, nodes: [...topology.nodes, ...this.#removed] });
-      return this.wired(withNewNode(topology, { grpc, http }, id).topology);
+      return this.wired(withNewNode(topology, { grpc, http }, id, zone).topology);
     });
     const node = grown.nodes.at(-1)!;
     await this.#start(node, 'listening');

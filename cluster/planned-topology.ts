@@ -8,14 +8,17 @@ import type { Policy } from '../src/core/policy.js';
 import { invalidArgument } from '../src/core/errors.js';
 import { formatAddress, hostOf, parseAddress } from '../src/core/cluster-file/address.js';
 import { isLoopback } from '../src/core/insecure-bind.js';
+import { checkZones, refuseOtherZones, zoneAt, zoneOfNewNode } from './planned-zones.js';
 
 export const LOOPBACK = '127.0.0.1';
 const NODES_DEFAULT = 3;
 
 /** The requested cluster settings. For an existing cluster, an omitted setting keeps its current value. */
 export interface ClusterSettings {
-  /** Number of nodes, named n1, n2, … Default: 3. */
+  /** Number of nodes, named n1, n2, … Default: 3, rounded up to a multiple of the number of zones. */
   readonly nodes?: number | undefined;
+  /** Zone names, such as `['eu', 'us', 'ap']`. Nodes are assigned round-robin: n1 to eu, n2 to us, … Default: none. */
+  readonly zones?: readonly string[] | undefined;
   /** Number of replicas per key. Default: 3, or the number of nodes if that is smaller. */
   readonly replicas?: number | undefined;
   /** The PACELC consistency policy. Default: PC/EC. */
@@ -44,10 +47,13 @@ interface LocalTopologyOptions extends ClusterSettings {
 }
 
 /** Returns a topology of nodes n1, n2, … on loopback. Throws INVALID_ARGUMENT if the settings are invalid. */
-export function localTopology({ nodes = NODES_DEFAULT, ports, ...options }: LocalTopologyOptions): Topology {
+export function localTopology({ zones, ports, ...options }: LocalTopologyOptions): Topology {
+  const nodes = plannedNodes(undefined, { nodes: options.nodes, zones });
   checked('nodes', nodes, { least: 1, most: NODES_MAX, whole: true });
+  if (zones !== undefined) checkZones(zones, nodes);
   const node = (index: number): NodeTopology => ({
     id: `n${index + 1}`,
+    zone: zoneAt(zones, index),
     address: `${LOOPBACK}:${ports?.grpc[index] ?? GRPC_PORT_FIRST + index}`,
     http: `${LOOPBACK}:${ports?.http[index] ?? HTTP_PORT_FIRST + index}`,
     folder: `n${index + 1}`,
@@ -57,13 +63,15 @@ export function localTopology({ nodes = NODES_DEFAULT, ports, ...options }: Loca
 
 /** Returns the number of nodes to start: the requested count, else the existing cluster's, else the default. */
 export function plannedNodes(existing: Topology | undefined, wanted: ClusterSettings): number {
-  return wanted.nodes ?? existing?.nodes.length ?? NODES_DEFAULT;
+  if (wanted.zones !== undefined) checkZones(wanted.zones);
+  const zones = wanted.zones?.length ?? 1;
+  return wanted.nodes ?? existing?.nodes.length ?? Math.ceil(NODES_DEFAULT / zones) * zones;
 }
 
 /**
  * Returns the topology to start, combining the requested settings with the existing cluster file, if any. Throws
- * INVALID_ARGUMENT if the existing cluster spans several machines or has a different node count, replication factor or
- * policy: those can only be changed while the cluster runs.
+ * INVALID_ARGUMENT if the existing cluster spans several machines or has a different node count, replication factor,
+ * policy or set of zones: those can only be changed while the cluster runs.
  */
 export function plannedTopology(
   name: string,
@@ -74,6 +82,7 @@ export function plannedTopology(
   const plan = localTopology({
     name: existing?.name ?? name,
     nodes: plannedNodes(existing, wanted),
+    zones: wanted.zones,
     replicas: wanted.replicas ?? existing?.replicas,
     policy: wanted.policy ?? existing?.policy,
     counterfactuals: wanted.counterfactuals ?? existing?.counterfactuals,
@@ -83,6 +92,7 @@ export function plannedTopology(
   });
   if (existing === undefined) return plan;
   refuseChange(existing, plan);
+  if (wanted.zones !== undefined) refuseOtherZones(existing, wanted.zones);
   const kept = withoutFaultProxies(existing);
   const nodes = kept.nodes.map((node, i) => ({
     ...node,
@@ -104,14 +114,25 @@ function withoutFaultProxies(topology: Topology): Topology {
   return { ...rest, nodes: rest.nodes.map(({ advertise: _advertise, dial: _dial, ...node }) => node) };
 }
 
-/** Returns a copy of the topology with one more loopback node, and that node. `id` defaults to {@link nextId}. */
+/**
+ * Returns a copy of the topology with one more loopback node, and that node. `id` defaults to {@link nextId}. In a
+ * cluster with zones, `zone` defaults to the one with the fewest nodes.
+ */
 export function withNewNode(
   topology: Topology,
   { grpc, http }: { readonly grpc: number; readonly http: number },
   id = nextId(topology),
+  zone?: string,
 ): { readonly topology: Topology; readonly node: NodeTopology } {
-  const node = { id, address: `${LOOPBACK}:${grpc}`, http: `${LOOPBACK}:${http}`, folder: id };
-  return { topology: parseTopology({ ...topology, nodes: [...topology.nodes, node] }), node };
+  const node = {
+    id,
+    zone: zoneOfNewNode(topology, zone),
+    address: `${LOOPBACK}:${grpc}`,
+    http: `${LOOPBACK}:${http}`,
+    folder: id,
+  };
+  const grown = parseTopology({ ...topology, nodes: [...topology.nodes, node] });
+  return { topology: grown, node: grown.nodes.at(-1)! };
 }
 
 /**

@@ -32,6 +32,7 @@ export interface StartClusterOptions extends ClusterSettings {
 
 export const START_CLUSTER: OptionNames<StartClusterOptions> = {
   nodes: true,
+  zones: true,
   replicas: true,
   policy: true,
   counterfactuals: true,

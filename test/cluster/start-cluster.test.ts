@@ -128,3 +128,9 @@ for (const signal of ['SIGKILL', 'SIGINT'] as const) {
     t.true(await waitUntil(() => !existsSync(folder), WAIT_MS));
   });
 }
+
+test.serial('nodes report their zones, and a new node joins the requested zone', async (t) => {
+  await using cluster = await startCluster({ zones: ['eu', 'us', 'ap'] });
+  await cluster.add({ zone: 'us' });
+  t.is(cluster.nodes.map(({ id, zone }) => `${id}=${zone}`).join(' '), 'n1=eu n2=us n3=ap n4=us');
+});
