@@ -11,7 +11,8 @@ export const RATE_MAX = 2_000;
 /** Prefix of every key that the console writes. All these keys have a TTL. */
 export const KEY_PREFIX = 'console/';
 export const KEY_TTL_MS = 600_000;
-const KEYS = 24;
+/** Each level has its own keys, because a write at ONE weakens the guarantee of later reads at any level. */
+const KEYS_PER_LEVEL = 8;
 const TICK_MS = 20;
 /** Maximum number of requests in flight. Requests beyond the limit are skipped. */
 const IN_FLIGHT_MAX = 256;
@@ -74,7 +75,7 @@ export class LoadGenerator {
     const level = wanted === 'EACH' ? LEVELS[this.#made % LEVELS.length]! : wanted;
     const caller = callers[Math.floor(this.#made / LEVELS.length) % callers.length]!;
     this.#made += 1;
-    const key = `${KEY_PREFIX}load/${Math.floor(random() * KEYS)}`;
+    const key = `${KEY_PREFIX}load/${level}/${Math.floor(random() * KEYS_PER_LEVEL)}`;
     const number = random() < readShare ? undefined : this.#tracker.beginWrite(key);
     this.#inFlight += 1;
     const call = number === undefined ? this.#read(caller, key, level) : this.#write(caller, key, level, number);

@@ -115,3 +115,12 @@ test('a policy change made outside the console is marked on the charts', async (
     [['policy', 'policy → PA/EC', true]],
   );
 });
+
+test('the demo load uses each key at one consistency level only', async (t) => {
+  const cluster = new ScriptedCluster();
+  const { console } = started(t, cluster);
+  console.listen({ view: () => undefined, second: () => undefined });
+  t.true(await waitUntil(() => new Set(cluster.requests.map(({ level }) => level)).size === 3, WAIT_MS));
+  const keys = new Set(cluster.requests.map(({ key }) => key));
+  t.is(new Set(cluster.requests.map(({ key, level }) => `${key} ${level}`)).size, keys.size);
+});

@@ -22,6 +22,8 @@ export class ScriptedCluster implements ConsoleCluster {
   readonly nodes = NODES.map((id, index) => ({ id, address: `127.0.0.1:${7401 + index}` }));
   /** The actions received, in order. */
   readonly asked: string[] = [];
+  /** The reads and writes received, in order. */
+  readonly requests: { readonly key: string; readonly level: string | undefined }[] = [];
   readonly states = new Map<string, NodeObservation['state']>(NODES.map((id) => [id, 'up']));
   policyNow: Policy = 'PC/EC';
   readonly links: LinkFaults | undefined;
@@ -113,8 +115,14 @@ export class ScriptedCluster implements ConsoleCluster {
   caller(node: string): PinnedClient {
     return {
       node,
-      get: async () => ({ value: undefined, version: undefined, receipt: this.#answer('get', node) }),
-      put: async () => ({ version: 'v', receipt: this.#answer('put', node) }),
+      get: async (key, { level }) => {
+        this.requests.push({ key, level });
+        return { value: undefined, version: undefined, receipt: this.#answer('get', node) };
+      },
+      put: async (key, _, { level }) => {
+        this.requests.push({ key, level });
+        return { version: 'v', receipt: this.#answer('put', node) };
+      },
     };
   }
 

@@ -1,6 +1,8 @@
 /** Renders the `fulcrum top` screen as lines of text. */
 import type { ClusterLive } from '../../core/live/cluster-stats.js';
-import type { CounterfactualReads, Latency, LevelSample, Traffic } from '../../core/live/live-sample.js';
+import type { CounterfactualReads, Latency, LevelSample, ReadTraffic, Traffic } from '../../core/live/live-sample.js';
+import { tradeOffSentence } from '../../core/live/trade-off.js';
+import { incompleteReads } from '../../core/live/unverified-reads.js';
 import { bytesText } from '../../edge/format-bytes.js';
 import { textTable } from './text-table.js';
 import type { Paint, Style } from './output.js';
@@ -87,15 +89,15 @@ function traffic({ levels }: ClusterLive, style: Style): string {
     errors(one, style),
   ];
   const rows = levels.flatMap(({ level, reads, writes }: LevelSample) => [
-    row(
-      level,
-      'reads',
-      reads,
-      reads.checked === 0 ? '-' : `${alarming(reads.stale, style.warning)} of ${reads.checked}`,
-    ),
+    row(level, 'reads', reads, staleOfChecked(reads, style)),
     row('', 'writes', writes, ''),
   ]);
   return textTable(['level', '', 'per s', 'p50', 'p99', 'degraded', 'stale of checked', 'errors'], rows, style);
+}
+
+function staleOfChecked({ checked, stale, unverified = 0 }: ReadTraffic, style: Style): string {
+  if (unverified > 0) return style.warning('unknown');
+  return checked === 0 ? '-' : `${alarming(stale, style.warning)} of ${checked}`;
 }
 
 function errors({ errors: byCode }: Traffic, style: Style): string {
@@ -106,6 +108,7 @@ function errors({ errors: byCode }: Traffic, style: Style): string {
 function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: Style): string[] {
   if (all.share === 0) return section('Comparison of consistency levels', 'not sampled in this cluster', style);
   const what = `${percent(all.share)} of the requests of the last ${all.windowSeconds} s: ${all.reads} reads, ${all.writes} writes`;
+  const incomplete = incompleteReads(all);
   const rows = all.levels.map(({ level, reads, writes }, index) => {
     const { predicted, measured, calibrationError } = staleness[index]!;
     return [
@@ -113,7 +116,7 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
       ...readCells(reads, style),
       latency(writes.latency),
       failing(writes.asked, writes.answered, style),
-      `${percent(predicted)} / ${percent(measured)}`,
+      incomplete > 0 ? 'unknown' : `${percent(predicted)} / ${percent(measured)}`,
       percent(calibrationError),
     ];
   });
@@ -133,15 +136,21 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
       [...rows, ...replicas],
       style,
     ),
+    ...(incomplete > 0
+      ? [style.dim(`  unknown: a replica did not reply to ${incomplete} of ${all.reads} sampled reads`)]
+      : []),
+    '',
+    tradeOffSentence(all),
   ];
 }
 
 function readCells(reads: CounterfactualReads, style: Style): string[] {
   const { asked, answered, stale, staleShare, versionsBehind, msBehind } = reads;
+  const staleText = answered > 0 && staleShare === undefined ? 'unknown' : percent(staleShare);
   return [
     latency(reads.latency),
     failing(asked, answered, style),
-    stale > 0 ? style.warning(percent(staleShare)) : percent(staleShare),
+    stale > 0 ? style.warning(staleText) : staleText,
     versionsBehind.mean === undefined ? '-' : versionsBehind.mean.toFixed(1),
     msBehind.mean === undefined ? '-' : `${Math.round(msBehind.mean)} (max ${Math.round(msBehind.max ?? 0)})`,
   ];

@@ -17,6 +17,8 @@ import type {
   StalenessEstimate,
   Traffic,
 } from './live-sample.js';
+import { sumCounts } from './sum-counts.js';
+import { trafficIn, withoutUnknownShares } from './unverified-reads.js';
 
 export interface ClusterLive {
   /** The cluster name; empty until a node has reported. */
@@ -69,19 +71,16 @@ export function clusterLive(watched: readonly Watched[]): ClusterLive {
     atMs: Math.max(0, ...samples.map(({ atMs }) => atMs)),
     policy: furthest?.policy,
     nodes: watched.map(nodeLive),
-    levels: LEVELS.map((_, index) =>
-      mergedLevel(
-        samples.map(({ levels }) => levels[index]!),
-        index,
+    levels: mergedLevels(samples.map(trafficIn)),
+    ...withoutUnknownShares({
+      counterfactual: mergedCounterfactual(samples.map(({ counterfactual }) => counterfactual)),
+      staleness: LEVELS.map((_, index) =>
+        mergedEstimate(
+          samples.map(({ staleness }) => staleness[index]!),
+          index,
+        ),
       ),
-    ),
-    counterfactual: mergedCounterfactual(samples.map(({ counterfactual }) => counterfactual)),
-    staleness: LEVELS.map((_, index) =>
-      mergedEstimate(
-        samples.map(({ staleness }) => staleness[index]!),
-        index,
-      ),
-    ),
+    }),
     links: samples.flatMap(({ node, links }) => links.map((link) => ({ node, ...link }))),
     hints: samples.flatMap(({ node, hints }) => hints.map((hint) => ({ node, ...hint }))),
     conflicts: {
@@ -112,25 +111,34 @@ function nodeLive({ address, node, sample }: Watched): NodeLive {
   };
 }
 
+/** Merges the traffic of several nodes or seconds, level by level. */
+export function mergedLevels(parts: readonly (readonly LevelSample[])[]): LevelSample[] {
+  return LEVELS.map((_, index) =>
+    mergedLevel(
+      parts.map((levels) => levels[index]!),
+      index,
+    ),
+  );
+}
+
 function mergedLevel(levels: readonly LevelSample[], index: number): LevelSample {
   const reads = levels.map((one) => one.reads);
   const merged: ReadTraffic = {
     ...mergedTraffic(reads),
     checked: sum(reads, (one) => one.checked),
     stale: sum(reads, (one) => one.stale),
+    unverified: sum(reads, (one) => one.unverified ?? 0),
   };
   return { level: LEVELS[index]!, reads: merged, writes: mergedTraffic(levels.map((one) => one.writes)) };
 }
 
-function mergedTraffic(traffic: readonly Traffic[]): Traffic {
-  const errors: Record<string, number> = {};
-  for (const one of traffic)
-    for (const [code, count] of Object.entries(one.errors)) errors[code] = (errors[code] ?? 0) + count;
+export function mergedTraffic(traffic: readonly Traffic[]): Traffic {
   return {
     count: sum(traffic, (one) => one.count),
     perSecond: sum(traffic, (one) => one.perSecond),
     latency: mergeLatencies(traffic.map((one) => one.latency)),
-    errors,
+    errors: sumCounts(traffic.map((one) => one.errors)),
+    guarantees: sumCounts(traffic.map((one) => one.guarantees)),
     degraded: sum(traffic, (one) => one.degraded),
   };
 }

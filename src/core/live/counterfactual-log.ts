@@ -4,8 +4,9 @@ import { CounterfactualTally, type Predict, type WriteObservation } from './coun
 import { COUNTERFACTUAL_WINDOW_MS } from '../defaults.js';
 import { PeerLatencySamples, type NodeDelay, type TimedWrite } from './peer-latency-samples.js';
 import { LEVELS } from '../level.js';
-import type { Counterfactual, StalenessEstimate } from './live-sample.js';
+import type { LiveSample } from './live-sample.js';
 import { SlidingWindow } from '../sliding-window.js';
+import { withoutUnknownShares } from './unverified-reads.js';
 
 const SLICES = 6;
 
@@ -48,7 +49,7 @@ export class CounterfactualLog {
   }
 
   /** Returns the statistics of the last {@link COUNTERFACTUAL_WINDOW_MS}. */
-  sample(share: number, nowMs: number): { counterfactual: Counterfactual; staleness: StalenessEstimate[] } {
+  sample(share: number, nowMs: number): Pick<LiveSample, 'counterfactual' | 'staleness'> {
     this.#window.at(nowMs);
     const tally = new CounterfactualTally();
     for (const slice of this.#slices) tally.merge(slice);
@@ -66,6 +67,6 @@ export class CounterfactualLog {
         a.node < b.node ? -1 : 1,
       ),
     };
-    return { counterfactual, staleness: tally.estimates() };
+    return withoutUnknownShares({ counterfactual, staleness: tally.estimates() });
   }
 }

@@ -4,6 +4,7 @@ import { LatencyCounts } from './latency-counts.js';
 import { LEVELS, perLevel, type Level } from '../level.js';
 import type { Behind, CounterfactualReads, CounterfactualWrites, StalenessEstimate } from './live-sample.js';
 import { StalenessCalibration } from './bounded-staleness.js';
+import { freshnessOf, hasAllReplies } from './unverified-reads.js';
 
 /** The milliseconds until enough replicas acknowledged a write for each consistency level; undefined if too few did. */
 export type WriteObservation = Readonly<Record<Level, number | undefined>>;
@@ -35,6 +36,8 @@ class BehindSum {
 export class ReadTally {
   asked = 0;
   stale = 0;
+  /** Answered reads that may have been stale, because a replica did not reply. */
+  unverified = 0;
   #repairs = 0;
   readonly latency = new LatencyCounts();
   readonly #versions = new BehindSum();
@@ -44,12 +47,15 @@ export class ReadTally {
     return this.latency.count;
   }
 
-  add(answer: WouldAnswer | undefined): void {
+  add(answer: WouldAnswer | undefined, isComplete: boolean): void {
     this.asked += 1;
     if (answer === undefined) return;
     this.latency.record(answer.latencyMs);
     if (answer.repairs) this.#repairs += 1;
-    if (answer.stale === undefined) return;
+    if (answer.stale === undefined) {
+      if (!isComplete) this.unverified += 1;
+      return;
+    }
     this.stale += 1;
     this.#versions.add(answer.stale.versions);
     this.#ms.add(answer.stale.ms);
@@ -58,6 +64,7 @@ export class ReadTally {
   merge(other: ReadTally): void {
     this.asked += other.asked;
     this.stale += other.stale;
+    this.unverified += other.unverified;
     this.#repairs += other.#repairs;
     this.latency.add(other.latency);
     this.#versions.merge(other.#versions);
@@ -67,6 +74,7 @@ export class ReadTally {
   clear(): void {
     this.asked = 0;
     this.stale = 0;
+    this.unverified = 0;
     this.#repairs = 0;
     this.latency.clear();
     this.#versions.clear();
@@ -130,21 +138,23 @@ export class CounterfactualTally {
   /** Read counters by node id. */
   readonly replicas = new Map<string, ReadTally>();
   /** Counts of the replies that clients actually received, by requested level. */
-  readonly actual = perLevel(() => ({ fresh: 0, stale: 0 }));
+  readonly actual = perLevel(() => ({ fresh: 0, stale: 0, unverified: 0 }));
   reads = 0;
   writes = 0;
 
-  addRead({ levels, replicas, actual, lastWrite }: ReadObservation, predict: Predict): void {
+  addRead(observation: ReadObservation, predict: Predict): void {
+    const { levels, replicas, actual, lastWrite } = observation;
+    const isComplete = hasAllReplies(observation);
     this.reads += 1;
-    if (actual !== undefined) this.actual[actual.level][actual.isStale ? 'stale' : 'fresh'] += 1;
+    if (actual !== undefined) this.actual[actual.level][freshnessOf(actual.isStale, observation)] += 1;
     for (const level of LEVELS) {
       const answer = levels[level];
-      this.levels[level].reads.add(answer);
+      this.levels[level].reads.add(answer, isComplete);
       const predicted = predict(level);
       if (answer !== undefined && predicted !== undefined)
         this.levels[level].calibration.add(lastWrite?.msAgo ?? Infinity, predicted, answer.stale !== undefined);
     }
-    for (const { node, answer } of replicas) this.#replica(node).add(answer);
+    for (const { node, answer } of replicas) this.#replica(node).add(answer, isComplete);
   }
 
   addWrite(reached: WriteObservation): void {
@@ -162,6 +172,7 @@ export class CounterfactualTally {
       this.levels[level].calibration.merge(calibration);
       this.actual[level].fresh += other.actual[level].fresh;
       this.actual[level].stale += other.actual[level].stale;
+      this.actual[level].unverified += other.actual[level].unverified;
     }
     for (const [node, tally] of other.replicas) this.#replica(node).merge(tally);
   }
@@ -175,7 +186,7 @@ export class CounterfactualTally {
       calibration.clear();
     }
     for (const tally of this.replicas.values()) tally.clear();
-    for (const answers of Object.values(this.actual)) Object.assign(answers, { fresh: 0, stale: 0 });
+    for (const answers of Object.values(this.actual)) Object.assign(answers, { fresh: 0, stale: 0, unverified: 0 });
   }
 
   estimates(): StalenessEstimate[] {

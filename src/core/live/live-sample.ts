@@ -8,6 +8,7 @@
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';
 import type { PolicyState } from '../policy.js';
+import type { Guarantee } from '../receipt.js';
 
 export interface LiveSample {
   readonly cluster: string;
@@ -63,13 +64,17 @@ export interface Traffic {
   readonly errors: Readonly<Record<string, number>>;
   /** Requests that succeeded with fewer replicas than requested, which only availability-first (PA) policies allow. */
   readonly degraded: number;
+  /** Receipts by guarantee. Nodes of release 0.1 do not count them. */
+  readonly guarantees?: Readonly<Partial<Record<Guarantee, number>>> | undefined;
 }
 
 export interface ReadTraffic extends Traffic {
-  /** Reads at this level that were sampled and compared with all replicas. */
+  /** Reads at this level that were sampled and found to be either fresh or stale. */
   readonly checked: number;
   /** The number of sampled reads that missed a write acknowledged before they started. */
   readonly stale: number;
+  /** Sampled reads that may have been stale, because a replica did not reply. Nodes of release 0.1 omit this. */
+  readonly unverified?: number | undefined;
 }
 
 /** The distribution of the time from a request's arrival at the node to its reply. */
@@ -121,7 +126,7 @@ export interface CounterfactualReads {
   readonly answered: number;
   /** The number of sampled reads that would have missed an already acknowledged write. */
   readonly stale: number;
-  /** `stale / answered`; absent if `answered` is 0. */
+  /** `stale / answered`; absent if `answered` is 0, or if a replica's missing reply leaves the share unknown. */
   readonly staleShare?: number | undefined;
   /** A lower bound on the number of acknowledged writes that a stale read missed. */
   readonly versionsBehind: Behind;
@@ -155,7 +160,7 @@ export interface StalenessEstimate {
   readonly level: Level;
   /** The number of sampled reads on which `predicted` and `measured` are based. */
   readonly reads: number;
-  /** The fraction of stale reads, from 0 to 1. Absent until a read and a write have been sampled. */
+  /** The fraction of stale reads, from 0 to 1. Absent without samples, or if a replica did not reply to one. */
   readonly predicted?: number | undefined;
   readonly measured?: number | undefined;
   /**

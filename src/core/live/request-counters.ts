@@ -1,11 +1,12 @@
 /** Counts requests by operation, level and outcome: totals for metrics, and per-second counts for live statistics. */
 import type { ErrorCode } from '../errors.js';
-import { LEVELS, type Level } from '../level.js';
-import type { OperationKind } from '../receipt.js';
+import { LEVELS, perLevel, type Level } from '../level.js';
+import type { Guarantee, OperationKind, ReceiptShape } from '../receipt.js';
 import type { Reply } from '../request.js';
 import { LatencyCounts } from './latency-counts.js';
 import type { LevelSample, Traffic } from './live-sample.js';
 import { LATENCY_BOUNDS_SECONDS, type RequestStats } from './node-stats.js';
+import { sumCounts } from './sum-counts.js';
 
 class Cell {
   #count = 0;
@@ -13,7 +14,7 @@ class Cell {
   #secondsSum = 0;
   readonly #buckets = new Array<number>(LATENCY_BOUNDS_SECONDS.length + 1).fill(0);
   /** Client requests in the current second. */
-  readonly now = { latency: new LatencyCounts(), degraded: 0 };
+  readonly now = { latency: new LatencyCounts(), degraded: 0, guarantees: noGuarantees() };
 
   constructor(
     readonly operation: OperationKind,
@@ -21,7 +22,8 @@ class Cell {
     readonly outcome: 'ok' | ErrorCode,
   ) {}
 
-  add(isDegraded: boolean, seconds: number, isFromClient: boolean): void {
+  add(receipt: ReceiptShape | undefined, seconds: number, isFromClient: boolean): void {
+    const isDegraded = receipt?.degraded === true;
     this.#count += 1;
     this.#secondsSum += seconds;
     if (isDegraded) this.#degraded += 1;
@@ -31,6 +33,7 @@ class Cell {
     if (!isFromClient) return;
     this.now.latency.record(seconds * 1_000);
     if (isDegraded) this.now.degraded += 1;
+    if (receipt !== undefined) this.now.guarantees[receipt.guarantee] += 1;
   }
 
   stats(): RequestStats {
@@ -52,12 +55,17 @@ export class RequestCounters {
   add(operation: OperationKind, level: Level, reply: Reply, seconds: number, isFromClient: boolean): void {
     if (isFromClient) this.calls += 1;
     const cell = this.#cell(operation, level, reply.kind === 'error' ? reply.error.code : 'ok');
-    cell.add('receipt' in reply && reply.receipt?.degraded === true, seconds, isFromClient);
+    cell.add('receipt' in reply ? reply.receipt : undefined, seconds, isFromClient);
   }
 
   checked(level: Level, isStale: boolean): void {
     this.#checked[level].checked += 1;
     if (isStale) this.#checked[level].stale += 1;
+  }
+
+  /** Counts a sampled read that may have been stale, because a replica did not reply. */
+  unverified(level: Level): void {
+    this.#checked[level].unverified += 1;
   }
 
   stats(): RequestStats[] {
@@ -84,6 +92,7 @@ export class RequestCounters {
     for (const { now } of this.#cells.values()) {
       now.latency.clear();
       now.degraded = 0;
+      now.guarantees = noGuarantees();
     }
   }
 
@@ -107,11 +116,23 @@ function traffic(cells: readonly Cell[], seconds: number): Traffic {
     if (outcome === 'ok' || outcome === 'CONDITION_FAILED') {
       latency.add(now.latency);
       degraded += now.degraded;
-    } else if (now.latency.count > 0) errors[outcome] = now.latency.count;
+    } else if (now.latency.count > 0) errors[outcome] = (errors[outcome] ?? 0) + now.latency.count;
   const { count } = latency;
-  return { count, perSecond: seconds > 0 ? count / seconds : 0, latency: latency.latency(), errors, degraded };
+  const guarantees = sumCounts(cells.filter(({ outcome }) => outcome === 'ok').map(({ now }) => now.guarantees));
+  return {
+    count,
+    perSecond: seconds > 0 ? count / seconds : 0,
+    latency: latency.latency(),
+    errors,
+    degraded,
+    guarantees,
+  };
 }
 
-function noneChecked(): Record<Level, { checked: number; stale: number }> {
-  return { ONE: { checked: 0, stale: 0 }, QUORUM: { checked: 0, stale: 0 }, ALL: { checked: 0, stale: 0 } };
+function noneChecked(): Record<Level, { checked: number; stale: number; unverified: number }> {
+  return perLevel(() => ({ checked: 0, stale: 0, unverified: 0 }));
+}
+
+function noGuarantees(): Record<Guarantee, number> {
+  return { linearizable: 0, quorum: 0, eventual: 0 };
 }

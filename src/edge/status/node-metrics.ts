@@ -164,13 +164,13 @@ function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFam
       'fulcrum_checked_reads_total',
       'Sampled reads, by the consistency level used and by whether the result was stale.',
       LEVELS.flatMap((level) => {
-        const { fresh, stale } = counterfactual.actual[level];
-        return [sample(fresh, { level, result: 'fresh' }), sample(stale, { level, result: 'stale' })];
+        const results = Object.entries(counterfactual.actual[level]);
+        return results.map(([result, count]) => sample(count, { level, result }));
       }),
     ),
     counters(
       'fulcrum_counterfactual_reads_total',
-      'Sampled reads, by whether they would have been fresh, stale or unanswered at each consistency level.',
+      'Sampled reads, by whether they would have been fresh, stale, unverified or unanswered at each consistency level.',
       LEVELS.flatMap((level) => readResults(counterfactual.levels[level].reads, { level })),
     ),
     counters(
@@ -192,9 +192,13 @@ function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFam
   ];
 }
 
-function readResults({ asked, answered, stale }: ReadTally, labels: Readonly<Record<string, string>>): Sample[] {
+function readResults(
+  { asked, answered, stale, unverified }: ReadTally,
+  labels: Readonly<Record<string, string>>,
+): Sample[] {
   return [
-    sample(answered - stale, { ...labels, result: 'fresh' }),
+    sample(answered - stale - unverified, { ...labels, result: 'fresh' }),
+    sample(unverified, { ...labels, result: 'unverified' }),
     sample(stale, { ...labels, result: 'stale' }),
     sample(asked - answered, { ...labels, result: 'unanswered' }),
   ];

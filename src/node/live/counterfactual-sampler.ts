@@ -11,6 +11,7 @@ import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples
 import { LEVELS, requiredReplicas, type Level } from '../../core/level.js';
 import type { Reply, ValueReply } from '../../core/request.js';
 import { Sampler, samplesPerSecond } from '../../core/live/sampler.js';
+import { freshnessOf, type Freshness } from '../../core/live/unverified-reads.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { SampledRead } from './sampled-read.js';
 import { SampledWrite, type WriteToTime } from '../requests/sampled-write.js';
@@ -21,7 +22,7 @@ interface SamplerDeps {
   /** Fraction of requests to sample, 0 to 1. 0 disables sampling. */
   readonly share: number;
   /** Called for each sampled read with its level and whether it returned stale data. */
-  readonly onChecked: (level: Level, isStale: boolean) => void;
+  readonly onChecked: (level: Level, freshness: Freshness) => void;
 }
 
 type AnsweredRead = Pick<PendingRequest, 'key' | 'homes' | 'level' | 'startedMs'>;
@@ -112,7 +113,7 @@ export class CounterfactualSampler {
     if (!this.#readsInFlight.delete(sampled)) return;
     const observation = sampled.read.observe();
     const { actual } = observation;
-    if (actual !== undefined) this.#deps.onChecked(actual.level, actual.isStale);
+    if (actual !== undefined) this.#deps.onChecked(actual.level, freshnessOf(actual.isStale, observation));
     const arrivals = new Map(sampled.read.arrivals.map(({ node, latencyMs }) => [node, latencyMs]));
     const nodes = observation.replicas.map(({ node }) => node);
     this.log.addRead(observation, this.#delays(nodes, arrivals), this.#deps.context.clock.monotonicMs());

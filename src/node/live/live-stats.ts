@@ -40,8 +40,9 @@ export class LiveStatsCollector implements LiveSource {
     this.#counterfactuals = new CounterfactualSampler({
       context,
       share,
-      onChecked: (level, isStale) => {
-        this.#requests.checked(level, isStale);
+      onChecked: (level, freshness) => {
+        if (freshness === 'unverified') this.#requests.unverified(level);
+        else this.#requests.checked(level, freshness === 'stale');
       },
     });
   }

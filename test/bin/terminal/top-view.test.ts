@@ -44,3 +44,11 @@ test('top reports when sampling is off and when no node answers', (t) => {
   t.regex(shown({ counterfactual: { ...counterfactual, share: 0 } }), /not sampled in this cluster/);
   t.regex(shown(undefined), /no node answers/);
 });
+
+test('top shows staleness as unknown if a replica did not reply to the sampled reads', (t) => {
+  const levels = sampleOf(1).levels.map((one) => ({ ...one, reads: { ...one.reads, unverified: 3 } }));
+  const text = shown({ levels });
+  t.regex(text, /QUORUM +5\.\d\d ms \/ 5\.\d\d ms +0 % +unknown /);
+  t.regex(text, /QUORUM +reads .* unknown +UNAVAILABLE/);
+  t.regex(text, /a replica did not reply to 1 of 1 sampled reads/);
+});

@@ -79,6 +79,7 @@ test('the per-level results of sampled requests are merged across nodes', (t) =>
 test('staleness estimates are weighted by read count', (t) => {
   const estimate = (reads: number, predicted: number) =>
     sampleOf(1, {
+      counterfactual: clusterLive([]).counterfactual,
       staleness: [
         { level: 'ONE', reads, predicted, measured: predicted, calibrationError: 0.1 },
         { level: 'QUORUM', reads: 0 },

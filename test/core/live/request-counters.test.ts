@@ -92,3 +92,10 @@ test('per-second counters cover client requests and reset each second', (t) => {
   t.like(log.second(1)[0]?.reads, { count: 0, errors: {}, checked: 0, stale: 0 });
   t.is(log.stats()[0]?.count, 2);
 });
+
+test('failed puts and deletes with the same error code are added up', (t) => {
+  const counters = new RequestCounters();
+  const error = { code: 'UNAVAILABLE', message: 'no', definite: true, retryable: true } as const;
+  for (const operation of ['put', 'delete'] as const) counters.add(operation, 'ONE', { kind: 'error', error }, 0, true);
+  t.deepEqual(counters.second(1)[0]!.writes.errors, { UNAVAILABLE: 2 });
+});
