@@ -223,6 +223,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       ...this.#context.counters,
       expiredSwept: this.#background.expiredSwept,
       ...this.#context.replica.stats(),
+      keys: this.#background.trees.keys.count,
       disk: this.#options.diskStats?.(),
     };
   }
@@ -259,6 +260,17 @@ export class Node implements Kv, NodeClock, RequestOwner {
   /** Reads full records for a backup. This node must be a replica of the keys. */
   records(...args: Parameters<AdminService['records']>): void {
     readBackupRecords(this.#executeInternal, this.#ring, ...args);
+  }
+
+  /** Reads this node's copy of a key without contacting or repairing any replica. */
+  inspect(...[key, done]: Parameters<AdminService['inspect']>): void {
+    const { homes, learners } = this.#ring.arcOf(key);
+    const placement = {
+      voters: homes.filter((id) => this.#ring.isMember(id)),
+      learners,
+      addresses: this.layout.addresses,
+    };
+    this.#context.replica.durable(key, (record) => done({ ...placement, record }));
   }
 
   /** Rejects new requests, then waits for in-flight requests and disk writes to finish. */

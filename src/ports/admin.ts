@@ -11,6 +11,7 @@ import type { Conflict } from '../core/repair/conflict-ledger.js';
 import type { Micros } from '../core/register/ballot.js';
 import type { ReplicaRecord } from '../core/register/register.js';
 import type { ClusterVersions } from '../core/wire-version.js';
+import type { LocalCopy } from './inspect.js';
 import type { NodeAddress } from './pipe.js';
 
 /** The node-side implementation of the Admin service. */
@@ -24,6 +25,8 @@ export interface AdminService {
    * Reads full records for a backup, for as many of `keys` as fit in one message. This node must be a replica of each.
    */
   records(keys: readonly string[], done: RecordsDone): void;
+  /** Reads this node's copy of a key without contacting or repairing any replica. */
+  inspect(key: string, done: (local: LocalCopy) => void): void;
   /** Requests a membership change. Calls `done` when it is accepted or refused, without waiting for the rebalance. */
   changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void;
 }
@@ -130,6 +133,12 @@ export interface NodeReport extends ClusterVersions {
   readonly peers: readonly Omit<PeerStats, 'phi' | 'heardMsAgo' | 'queuedBytes'>[];
   /** Repair status. `comparing` is empty if no anti-entropy comparison is running. */
   readonly repair: Omit<RepairStats, 'comparing' | 'mended'> & { readonly comparing: string };
+  /** Application keys with a value on this node. Absent while it counts them. Older nodes omit all three fields. */
+  readonly keys?: number | undefined;
+  /** The size of the store and the write-ahead log. */
+  readonly diskBytes?: number | undefined;
+  /** The resident set size of the node's process. */
+  readonly memoryBytes?: number | undefined;
 }
 
 /** A progress report of a policy change. The final one has the phase `done` or `refused`. */

@@ -41,6 +41,12 @@ export class AuthGuard {
     return 'code' in who ? refusal(who.code, who.message) : who;
   }
 
+  /** Returns the refusal for a caller who may not read the key. */
+  checkRead(call: Pick<Call, 'metadata' | 'getAuthContext'>, key: string): CallStatus | undefined {
+    const who = this.identify(call);
+    return 'details' in who ? who : this.#lacks(who, 'read', key);
+  }
+
   /** Restricts the handlers to administrators. Calls `said` for each authorized request, for auditing. */
   forAdmins(
     handlers: Readonly<Record<string, UntypedHandleCall>>,
@@ -81,8 +87,8 @@ export class AuthGuard {
     if (why !== undefined) call.emit('error', why);
   }
 
-  #lacks(who: Identity, right: Right): CallStatus | undefined {
-    const why = this.access.refusal(who, right, '');
+  #lacks(who: Identity, right: Right, prefix = ''): CallStatus | undefined {
+    const why = this.access.refusal(who, right, prefix);
     return why && refusal(why.code, why.message);
   }
 }

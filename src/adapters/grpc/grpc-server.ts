@@ -9,6 +9,7 @@ import type { Kv } from '../../ports/kv.js';
 import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
 import { adminHandlers, type AdminHandlerDeps } from './admin/admin-server.js';
+import { inspectHandler } from './admin/inspect-server.js';
 import { userHandlers } from './admin/user-server.js';
 import { RateLimitedLog } from './rate-limited-log.js';
 import { chaosHandlers } from './admin/chaos-server.js';
@@ -96,7 +97,10 @@ class RunningServer implements GrpcServer {
     });
     this.#server.addService(PEER_SERVICE, { Link: options.link as UntypedHandleCall });
     const handlers = { ...adminHandlers(options), ...userHandlers(options.users) };
-    this.#server.addService(ADMIN_SERVICE, guard.forAdmins(handlers, this.#audit));
+    this.#server.addService(ADMIN_SERVICE, {
+      ...guard.forAdmins(handlers, this.#audit),
+      Inspect: inspectHandler(options, guard),
+    });
     this.#server.addService(CHAOS_SERVICE, guard.forAdmins(chaosHandlers(options.chaos)));
     this.#health.addToServer(this.#server);
     addReflection(this.#server);

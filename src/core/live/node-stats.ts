@@ -81,6 +81,8 @@ export interface NodeStats extends NodeState {
   readonly cacheHits: number;
   readonly cacheMisses: number;
   readonly cachedBytes: number;
+  /** Application keys with a value on this node. Undefined while the node is still counting them. */
+  readonly keys?: number | undefined;
   /** Undefined if the node's store has no files, as in the simulator. */
   readonly disk?: DiskStats | undefined;
 }

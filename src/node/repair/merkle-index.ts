@@ -2,6 +2,7 @@
  * Maintains this node's Merkle trees, which are built by a scan at startup and updated on every write. After a
  * rebalance, it also deletes the keys that this node no longer replicates.
  */
+import { KeyCounter } from '../../core/live/key-counter.js';
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { isAhead } from '../../core/register/replica-catch-up.js';
 import { MerkleForest } from '../../core/repair/merkle-forest.js';
@@ -33,6 +34,8 @@ const CLEANUP_PAUSE_FACTOR = 9;
 
 export class MerkleIndex {
   forest: MerkleForest;
+  /** Uses the scan that builds the trees, so that counting keys needs no disk reads of its own. */
+  keys = new KeyCounter();
   readonly #deps: MerkleIndexDeps;
   readonly #index: LeafIndex;
   /**
@@ -84,6 +87,7 @@ export class MerkleIndex {
     }
     const forest = new MerkleForest(context.self.node);
     this.forest = forest;
+    this.keys = new KeyCounter();
     forest.setArcs(ring.arcs);
     // Wait until earlier changes are in the store. Later changes update the new trees directly.
     context.replica.whenWritten(() => this.#scan(forest, ''));
@@ -126,6 +130,7 @@ export class MerkleIndex {
     if (this.#ahead.has(key)) this.trackAhead(key, after);
     if (before.accepted === after.accepted) return;
     this.forest.wrote(key, this.#deps.ring.arcOf(key), before.accepted, after.accepted);
+    this.keys.wrote(key, before.state?.hasValue === true, after.state?.hasValue === true);
     const [wasThere, isThere] = [!isNone(before.accepted), !isNone(after.accepted)];
     if (wasThere !== isThere) this.#index.changed(key, isThere);
   }
@@ -161,12 +166,14 @@ export class MerkleIndex {
       for (const { key, record } of entries) {
         forest.scanned(key, ring.arcOf(key), record.accepted);
         this.trackAhead(key, record);
+        this.keys.scanned(key, record.state?.hasValue === true);
         this.#hasForeign ||= this.#isForeign(key);
       }
       this.#scanned += entries.length;
       this.#index.size += entries.length;
       if (!more) {
         forest.scanEnded();
+        this.keys.scanEnded();
         return this.#maybeDrop();
       }
       context.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, entries.at(-1)!.key)));

@@ -1,6 +1,6 @@
 /** A gRPC client for one node's Admin service (proto/admin.proto). */
-import { Client, connectivityState, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
-import { FulcrumError } from '../../../core/errors.js';
+import { Client, connectivityState, status, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
+import { FulcrumError, permanentRefusal } from '../../../core/errors.js';
 import type { MemberChange } from '../../../core/members/rebalance-plan.js';
 import type { Policy } from '../../../core/policy.js';
 import type { ValueEncoding } from '../../../core/register/state.js';
@@ -14,6 +14,8 @@ import type {
   ReportedSide,
   UserReport,
 } from '../../../ports/admin.js';
+import type { ReportedCopy } from '../../../core/live/replica-comparison.js';
+import type { InspectReport } from '../../../ports/inspect.js';
 import type { Credentials } from '../../../ports/tls.js';
 import type { UserChange } from '../../../ports/access.js';
 import type { ValueCodec } from '../../../ports/value-codec.js';
@@ -84,6 +86,15 @@ export class AdminClient implements AdminCalls {
     return this.#ask('Records', { keys }, timeoutMs);
   }
 
+  /** Reads the node's own copy of a key, and the key's placement. */
+  async inspect(key: string, timeoutMs: number): Promise<InspectReport> {
+    const { copy, ...placement } = await this.#ask<InspectReply>('Inspect', { key }, timeoutMs);
+    if (copy === null) return { ...placement, copy };
+    const { value: bytes, encoding, ...rest } = copy;
+    const value = copy.content === 'value' ? this.#decoded(bytes, encoding) : undefined;
+    return { ...placement, copy: { ...rest, value, valueBytes: bytes.length } };
+  }
+
   async changeMembers(change: MemberChange, timeoutMs: number): Promise<void> {
     const { kind, ...rest } = change;
     await this.#ask('ChangeMembers', { action: kind.toUpperCase().replace('-', '_'), ...rest }, timeoutMs);
@@ -143,6 +154,10 @@ export class AdminClient implements AdminCalls {
    * node did not report the outcome.
    */
   #errorOf(error: ServiceError, definite: boolean): FulcrumError {
+    if (error.code === status.UNIMPLEMENTED) {
+      const message = `The node at ${this.#address} runs an older release without this call. Nothing was done. Upgrade the node.`;
+      return permanentRefusal('UNAVAILABLE', message, error);
+    }
     return answeredError(error) ?? fromGrpc(error, this.#address, definite);
   }
 
@@ -169,7 +184,7 @@ export class AdminClient implements AdminCalls {
   }
 }
 
-type Method = 'Status' | 'Conflicts' | 'Records' | 'ChangeMembers' | 'Users' | 'ChangeUser';
+type Method = 'Status' | 'Conflicts' | 'Records' | 'Inspect' | 'ChangeMembers' | 'Users' | 'ChangeUser';
 
 interface SideMessage extends Omit<ReportedSide, 'value'> {
   readonly value: Buffer;
@@ -179,6 +194,10 @@ interface SideMessage extends Omit<ReportedSide, 'value'> {
 interface ConflictMessage extends Omit<ReportedConflict, 'discarded' | 'winner'> {
   readonly discarded: SideMessage;
   readonly winner: SideMessage;
+}
+
+interface InspectReply extends Omit<InspectReport, 'copy'> {
+  readonly copy: (Omit<ReportedCopy, 'value' | 'valueBytes'> & Pick<SideMessage, 'value' | 'encoding'>) | null;
 }
 
 interface ConflictsReply {

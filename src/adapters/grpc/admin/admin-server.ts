@@ -1,4 +1,5 @@
 /** Implements the Admin service of proto/admin.proto. */
+import { memoryUsage } from 'node:process';
 import type { sendUnaryData, ServerUnaryCall, ServerWritableStream, UntypedHandleCall } from '@grpc/grpc-js';
 import type { MemberStats, NodeStats } from '../../../core/live/node-stats.js';
 import type { MemberStatus } from '../../../core/members/member-status.js';
@@ -125,6 +126,9 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
     policyEpoch: stand.epoch,
     policySettled: stand.settled,
     settlingProgress: stand.settlingProgress,
+    keys: stats.keys,
+    diskBytes: stats.disk && stats.disk.storeBytes + stats.disk.walBytes,
+    memoryBytes: memoryUsage.rss(),
     peers,
     repair,
     members: membersMessage(standing, members),

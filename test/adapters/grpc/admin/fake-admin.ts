@@ -1,5 +1,7 @@
 import type { Conflict } from '../../../../src/core/repair/conflict-ledger.js';
 import type { MemberChange } from '../../../../src/core/members/rebalance-plan.js';
+import { NO_BALLOT } from '../../../../src/core/register/ballot.js';
+import { emptyRecord } from '../../../../src/core/register/register.js';
 import type { Policy } from '../../../../src/core/policy.js';
 import type { NodeState, NodeStats } from '../../../../src/core/live/node-stats.js';
 import type {
@@ -41,6 +43,10 @@ export class FakeAdmin implements AdminService {
   changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
     this.asked.push(change);
     done('node' in change ? REFUSED[change.node] : undefined);
+  }
+
+  inspect(...[, done]: Parameters<AdminService['inspect']>): void {
+    done({ voters: ['n1'], learners: [], addresses: {}, record: emptyRecord(NO_BALLOT) });
   }
 
   records(keys: readonly string[], done: RecordsDone): void {

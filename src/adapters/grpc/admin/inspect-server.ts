@@ -1,0 +1,50 @@
+/** Implements Admin.Inspect, which any user with the `read` permission on the key may call. */
+import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
+import { isReserved } from '../../../core/idempotency-record.js';
+import { keyProblem } from '../../../core/limits.js';
+import { reservedKey } from '../../../core/refusals.js';
+import type { Micros } from '../../../core/register/ballot.js';
+import type { ReplicaRecord } from '../../../core/register/register.js';
+import { formatVersion } from '../../../core/register/version.js';
+import type { AuthGuard } from '../auth-guard.js';
+import { failure, refusal, type CallStatus } from '../grpc-errors.js';
+import type { AdminHandlerDeps } from './admin-server.js';
+
+export function inspectHandler({ admin, hello }: AdminHandlerDeps, guard: AuthGuard): UntypedHandleCall {
+  return (call: ServerUnaryCall<{ readonly key: string }, object>, answer: sendUnaryData<object>): void => {
+    const { key } = call.request;
+    const refused = keyRefusal(key) ?? guard.checkRead(call, key);
+    if (refused !== undefined) return answer(refused);
+    admin.inspect(key, ({ voters, learners, addresses, record }) => {
+      const { process, nodes, clock } = hello();
+      const replicas = [...new Set([...voters, ...learners])].map((node) => ({
+        node,
+        address: nodes.find(({ id }) => id === node)?.address ?? addresses[node]?.clients,
+        isLearner: !voters.includes(node),
+      }));
+      answer(null, { node: process.node, replicas, copy: copyMessage(record, clock) });
+    });
+  };
+}
+
+function keyRefusal(key: string): CallStatus | undefined {
+  const problem = keyProblem(key);
+  if (problem !== undefined) return refusal('INVALID_ARGUMENT', problem);
+  return isReserved(key) ? failure(reservedKey().error) : undefined;
+}
+
+function copyMessage({ accepted, state }: ReplicaRecord, now: Micros): object | undefined {
+  if (state === null || state.version.time === 0) return undefined;
+  const { version, value, encoding, expiresAt } = state;
+  const content = value === null ? 'deleted' : state.isExpired(now) ? 'expired' : 'value';
+  return {
+    content,
+    version: formatVersion(version),
+    // Copy the value, because a later write may reuse the record's memory before the reply is encoded.
+    value: content === 'value' ? Buffer.from(value!) : undefined,
+    encoding: encoding.toUpperCase(),
+    writtenAtMs: Math.floor(version.time / 1_000),
+    expiresAtMs: expiresAt === 0 ? undefined : Math.floor(expiresAt / 1_000),
+    ballot: accepted,
+  };
+}

@@ -1,0 +1,73 @@
+import type { Command } from 'commander';
+import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
+import { inspectKey } from '../../adapters/grpc/admin/inspect-key.js';
+import { toJson } from '../../core/json-value.js';
+import type { ReplicaComparison } from '../../core/live/replica-comparison.js';
+import { addNodes, type NodesOptions } from '../arguments.js';
+import { locateObservedNodes } from '../cluster/observed-nodes.js';
+import { example, perform } from '../program.js';
+import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
+import type { Output, Style } from '../terminal/output.js';
+import { truncateLine } from '../terminal/terminal-text.js';
+import { textTable } from '../terminal/text-table.js';
+
+type Replica = ReplicaComparison['replicas'][number];
+
+const VALUE_COLUMNS = 48;
+
+export function setup(command: Command): void {
+  addNodes(command.argument('<key>'))
+    .addHelpText('after', example('inspect greeting', 'inspect greeting --json'))
+    .addHelpText('after', '\nInspecting a key does not repair its replicas. Only --json prints long values in full.')
+    .action(perform(inspect));
+}
+
+async function inspect(key: string, options: NodesOptions, output: Output): Promise<ExitCode> {
+  const { seeds, credentials } = await locateObservedNodes(options);
+  const pool = new AdminPool(credentials);
+  const { verdict, summary, replicas } = await inspectKey(pool, seeds, key).finally(() => pool.close());
+  const rows = replicas.map((replica) => rowOf(replica, output.style));
+  output.result(
+    { key, verdict, replicas: replicas.map(documentOf) },
+    textTable(['replica', 'state', 'value', 'version', 'written', 'expires'], rows, output.style),
+    '',
+    summary,
+    ...replicas.flatMap(({ problem }) => problem ?? []),
+  );
+  const isMissing = verdict === 'converged' && replicas.every(({ copy }) => copy?.content !== 'value');
+  return isMissing ? EXIT.notFound : EXIT.done;
+}
+
+function documentOf({ copy, ...replica }: Replica): object {
+  if (copy == null) return { ...replica, content: copy === null ? 'absent' : 'unknown' };
+  const { content, version, value, valueBytes, writtenAtMs, expiresAtMs } = copy;
+  return {
+    ...replica,
+    content,
+    ...(content === 'value' && { value: toJson(value), valueBytes }),
+    version,
+    writtenAtMs,
+    expiresAtMs,
+  };
+}
+
+function rowOf({ node, isLearner, state, copy }: Replica, style: Style): string[] {
+  const paint = { newest: style.good, behind: style.warning, unknown: style.bad }[state];
+  const time = (ms: number | undefined): string => (ms === undefined ? '-' : new Date(ms).toISOString());
+  return [
+    isLearner ? `${node} (joining)` : node,
+    paint(state),
+    valueText(copy),
+    copy?.version ?? '-',
+    time(copy?.writtenAtMs),
+    time(copy?.expiresAtMs),
+  ];
+}
+
+function valueText(copy: Replica['copy']): string {
+  if (copy === undefined) return '-';
+  if (copy?.content !== 'value') return `(${copy?.content ?? 'absent'})`;
+  // JSON leaves the C1 control characters unescaped, and some terminals act on them.
+  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return truncateLine(JSON.stringify(toJson(copy.value)).replaceAll(/\p{Cc}/gu, escaped), VALUE_COLUMNS);
+}

@@ -1,0 +1,83 @@
+import { Server, ServerCredentials } from '@grpc/grpc-js';
+import test, { type ExecutionContext } from 'ava';
+import { startChaosCluster } from '../../../chaos/index.js';
+import { startCluster } from '../../../cluster/index.js';
+import { AdminPool } from '../../../src/adapters/grpc/admin/admin-pool.js';
+import { USERS_KEY } from '../../../src/core/permissions.js';
+import { connect } from '../../../src/index.js';
+import { until } from '../calls/client-helpers.js';
+import { RunningCli, workFolder } from './run-cli.js';
+
+interface Inspected {
+  readonly verdict: string;
+  readonly replicas: readonly { readonly node: string; readonly expiresAtMs?: number }[];
+}
+
+async function inspector(t: ExecutionContext, env: NodeJS.ProcessEnv) {
+  const folder = await workFolder(t);
+  const run = (...args: string[]) => new RunningCli(folder, ['inspect', ...args], undefined, env).finished;
+  return { run, json: async (key: string) => JSON.parse((await run(key, '--json')).out) as Inspected };
+}
+
+test.serial('inspect shows copies diverge in a partition and converge after it', async (t) => {
+  t.timeout(240_000);
+  const cluster = await startChaosCluster({ nodes: 3, toxiproxy: 'embedded' });
+  t.teardown(() => cluster.stop());
+  const { run, json } = await inspector(t, { FULCRUM_CLUSTER: cluster.file });
+  const db = await connect({ nodes: [cluster.nodes[1]!.address], discover: false, timeoutMs: 30_000 });
+  t.teardown(() => db.close());
+  await db.put('stock', 1, { level: 'ALL' });
+  await cluster.partition('n1 | n2 n3');
+  await until(() =>
+    db.put('stock', '\u001b[2J\u009b', { ttlMs: 3_600_000 }).then(
+      () => true,
+      () => false,
+    ),
+  );
+  const split = await json('stock');
+  t.like(split, {
+    verdict: 'diverged',
+    replicas: [{ node: 'n1', state: 'behind', value: 1 }, { state: 'newest' }, { state: 'newest' }],
+  });
+  t.true(split.replicas[1]!.expiresAtMs! > Date.now());
+  const { out } = await run('stock');
+  t.regex(out, /n1 +behind +1 .*n2 +newest +"\\u001b\[2J\\u009b".*The replicas differ: n1 is behind/s);
+  await cluster.heal();
+  await until(async () => (await json('stock')).verdict === 'converged');
+  t.is((await run('never-written')).code, 1);
+  await cluster.kill('n1');
+  t.like(await json('stock'), { verdict: 'unknown', replicas: [{ node: 'n1', content: 'unknown' }] });
+});
+
+test.serial('inspect finds the replicas from one address, and needs the read permission on the key', async (t) => {
+  t.timeout(240_000);
+  const cluster = await startCluster({ nodes: 3, replicas: 2 });
+  t.teardown(() => cluster.stop());
+  const { receipt } = await (await cluster.connect()).put('shop/1', 'book', { level: 'ALL' });
+  const other = cluster.nodes.find(({ id }) => !receipt.replicas.includes(id))!;
+  const pool = new AdminPool(undefined);
+  t.teardown(() => pool.close());
+  await t.throwsAsync(pool.at(other.address).inspect(USERS_KEY, 30_000), { message: /reserved/ });
+
+  const token = await (await cluster.admin()).addUser('ada', { read: ['shop/'] });
+  const { run, json } = await inspector(t, { FULCRUM_URL: `fulcrum://${token}@${other.address}` });
+  await until(async () => /PERMISSION_DENIED/.test((await run('other')).err));
+  await until(async () => (await json('shop/1')).verdict === 'converged');
+  t.deepEqual(
+    (await json('shop/1')).replicas.map(({ node }) => node),
+    receipt.replicas.toSorted(),
+  );
+  t.regex((await run('shop/1', '--nodes', other.address)).err, /UNAUTHENTICATED/);
+  t.is((await run('k'.repeat(2_000))).code, 2);
+});
+
+test.serial('inspect asks for an upgrade if the node does not have the call', async (t) => {
+  const server = new Server();
+  const port = await new Promise<number>((resolve) =>
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
+  );
+  t.teardown(() => server.forceShutdown());
+  const { code, err } = await (await inspector(t, {})).run('key', '--nodes', `127.0.0.1:${port}`);
+  t.is(code, 3);
+  t.regex(err, /older release.*Upgrade the node/);
+});
