@@ -2,8 +2,8 @@
  * Reads and writes pid files. A node keeps run.json in its data folder from when it listens until it shuts down
  * cleanly. A foreground `fulcrum up` keeps up.json next to the cluster file.
  */
-import { readFileSync, existsSync } from 'node:fs';
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { mkdir, rm, unlink, writeFile } from 'node:fs/promises';
 import { join, dirname } from 'node:path';
 import { writeFileAtomic } from '../../src/adapters/disk/private-files.js';
 import { processStart, processState } from './process-state.js';
@@ -62,7 +62,7 @@ function running(file: string): ProcessIdentity | undefined {
 
 /** The signal that makes a foreground `fulcrum up` check for requests to restart a node. */
 export const RESTART_SIGNAL = 'SIGUSR2';
-const RESTART_MARK = 'restart';
+export const RESTART_MARK = 'restart';
 
 export async function writeSupervisorFile(cluster: ClusterFile): Promise<void> {
   await writeFileAtomic(supervisorFile(cluster), `${JSON.stringify(processIdentity(process.pid))}\n`);
@@ -87,10 +87,14 @@ export async function requestRestart(supervisor: ProcessIdentity, folder: string
 
 /** Consumes the node's pending restart request. Returns false if there is none. */
 export async function takeRestartRequest(folder: string): Promise<boolean> {
-  const mark = join(folder, RESTART_MARK);
-  if (!existsSync(mark)) return false;
-  await rm(mark, { force: true });
-  return true;
+  try {
+    // Only one of several concurrent callers can delete the file, so the node is started once.
+    await unlink(join(folder, RESTART_MARK));
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
+    throw error;
+  }
 }
 
 function supervisorFile(cluster: ClusterFile): string {
