@@ -4,22 +4,35 @@ import { launchCluster, START_CLUSTER, type StartClusterOptions } from '../clust
 import { LocalCluster, type LaunchedCluster } from '../cluster/local-cluster.js';
 import { processState } from '../cluster/processes/process-state.js';
 import { checkOptions, type OptionNames } from '../src/core/option-names.js';
+import type { Client, ConnectOptions } from '../src/index.js';
 import { ChaosControls } from './chaos-controls.js';
 import { confirmed, type ChaosTarget, type Fault, type Processes, type TargetNode } from './faults/fault.js';
 import type { ResetOptions } from './faults/link-faults.js';
 import type { Network, PlacedToxic } from './network.js';
+import { CLIENTS } from './parties.js';
 import { ProxiedLinks } from './proxied-links.js';
+import { connectRouted } from './routed-client.js';
 import type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
+import { plannedZoneSettings } from './zone-settings.js';
 
 export interface StartChaosClusterOptions extends StartClusterOptions {
   /**
    * The Toxiproxy server to use. Defaults to the first available of: the server at TOXIPROXY_URL, `toxiproxy-server` on
-   * the PATH, and an embedded server with the same HTTP API.
+   * the PATH (unless `zoneLatency` is set), and an embedded server with the same HTTP API.
    */
   readonly toxiproxy?: 'installed' | 'embedded' | undefined;
+  /**
+   * Round-trip times between `zones`: `typical`, a time for all pairs, times for single pairs, or both, as in
+   * `60ms,eu:us=80ms`. This latency is not a fault, so `heal` keeps it. Default: none.
+   */
+  readonly zoneLatency?: string | undefined;
 }
 
-const START_CHAOS_CLUSTER: OptionNames<StartChaosClusterOptions> = { ...START_CLUSTER, toxiproxy: true };
+const START_CHAOS_CLUSTER: OptionNames<StartChaosClusterOptions> = {
+  ...START_CLUSTER,
+  toxiproxy: true,
+  zoneLatency: true,
+};
 
 /**
  * Starts a local cluster like `startCluster` from fulcrum-kv/cluster (three nodes by default), with a proxy on every
@@ -42,7 +55,8 @@ export async function startChaosCluster(options: StartChaosClusterOptions = {}):
   let links: ProxiedLinks | undefined;
   try {
     const launched = await launchCluster(options, async ({ topology, folder, janitor }) => {
-      links ??= await ProxiedLinks.open({ folder, use: options.toxiproxy, janitor });
+      const zones = plannedZoneSettings(folder, topology, options);
+      links ??= await ProxiedLinks.open({ folder, use: options.toxiproxy, janitor, zones });
       return links.rewire(topology);
     });
     return new ChaosCluster(launched, links!);
@@ -88,6 +102,39 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
     return this.topology.nodes;
   }
 
+  /**
+   * Connects a client. Faults can refer to the client by its `name`, unless that is also a node, a zone or a keyword,
+   * or has characters other than letters, digits, "-" and "_". The client is in `zone`, by default the first zone.
+   *
+   * @throws INVALID_ARGUMENT if the zone is unknown, or if a client with this name is in another zone.
+   * @example
+   * ```ts
+   * const app1 = await cluster.connect({ name: 'app1' });
+   * const app2 = await cluster.connect({ name: 'app2' });
+   * await cluster.partition('app1 n1 | app2 n2 n3');
+   * ```
+   */
+  override connect(options: ConnectOptions & { readonly zone?: string | undefined } = {}): Promise<Client> {
+    return super.connect(options);
+  }
+
+  protected override async openClient({
+    zone,
+    ...options
+  }: ConnectOptions & { readonly zone?: string | undefined }): Promise<Client> {
+    const name = this.#partyOf(options.name, zone);
+    if (name === CLIENTS || options.nodes === undefined) return super.openClient(options);
+    await this.#links.addClient({ name, zone });
+    return connectRouted(options, (address) => this.network.route(name, address));
+  }
+
+  /** Returns the name of the proxies that a client uses. Unnamed clients share the proxies of their zone. */
+  #partyOf(name: string | undefined, zone: string | undefined): string {
+    const { network } = this;
+    if (name !== undefined && network.parties.clientProblem({ name }) === undefined) return name;
+    return zone === undefined || zone === network.zoneOf(CLIENTS) ? CLIENTS : `${CLIENTS}-${zone}`;
+  }
+
   /** Returns the active network faults (Toxiproxy toxics), each with the direction that it affects. */
   toxics(): Promise<readonly PlacedToxic[]> {
     return this.network.toxics();
@@ -97,7 +144,7 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
    * Partitions the network, replacing the previous partition.
    *
    * @param expression - Comma-separated clauses: `n1 | n2 n3`, `n1 > n2` (one way), `isolate n2`, `bridge n3` or
-   * `ring`. The name `clients` means all clients.
+   * `ring`. A zone stands for its nodes. A side can also have named clients, or `clients` for all clients.
    * @throws INVALID_ARGUMENT if the expression is malformed; TIMEOUT if the partition is not confirmed within 15 s.
    */
   partition(expression: string): Promise<void> {
@@ -106,7 +153,7 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
 
   /**
    * Sets the added latency of one direction of a link; 0 removes it. `jitterMs` defaults to 0. `from` and `to` are a
-   * node id, `clients`, or `*` for every node.
+   * node id, a zone, a named client, `clients`, or `*` for every node.
    *
    * @throws INVALID_ARGUMENT for an unknown node, a negative or fractional time, or a jitter above `ms`.
    */
@@ -155,10 +202,10 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
     return this.#links.extend(topology);
   }
 
-  /** Restarts a node with its data. If network faults are active, waits only until the node is listening. */
-  override async restart(id: string): Promise<void> {
-    if ((await this.network.toxics()).length === 0) return super.restart(id);
-    await this.startAgain(id, 'listening');
+  /** Restarts a node or zone with its data. If network faults are active, waits only until it is listening. */
+  override async restart(nodeOrZone: string): Promise<void> {
+    if ((await this.network.toxics()).length === 0) return super.restart(nodeOrZone);
+    await this.startAgain(nodeOrZone, 'listening');
   }
 
   /** Closes the clients, stops all nodes and proxies, and deletes the temporary directory. Idempotent. */

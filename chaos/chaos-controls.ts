@@ -70,7 +70,7 @@ export class ChaosControls {
   ): Promise<void> {
     // Build the fault first, so that invalid options throw before anything changes.
     const fault = make?.(this.target, { ...options, label: LABELS[type] });
-    const pairs = pairsOf(options.from, options.to, this.target.network.nodes);
+    const pairs = pairsOf(options.from, options.to, this.target.network.parties);
     await this.#clear(type, (way) => pairs.some((pair) => isSamePair(pair, way)));
     if (fault !== undefined) await confirmed(fault);
   }

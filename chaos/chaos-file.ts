@@ -8,6 +8,7 @@ import { processIdentity, isAlive, type ProcessIdentity } from '../cluster/proce
 import { killAndWait } from '../cluster/processes/signals.js';
 import { Network } from './network.js';
 import type { ChosenToxiproxy, ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
+import { readZoneSettings, type ZoneSettings } from './zone-settings.js';
 
 export interface ChaosFile {
   readonly kind: ToxiproxyKind;
@@ -31,6 +32,22 @@ export function readChaosFile(cluster: ClusterFile): ChaosFile | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Attaches to the cluster's proxies. Returns undefined if the cluster has none. */
+export async function attachNetwork(cluster: ClusterFile): Promise<Network | undefined> {
+  const file = readChaosFile(cluster);
+  return file && Network.attach(file.url, cluster.topology, { zones: zonesOf(cluster) });
+}
+
+/** Updates the proxies after nodes were added or changed zones. Returns undefined if the cluster has no proxies. */
+export async function updateNetwork(cluster: ClusterFile): Promise<Network | undefined> {
+  const file = readChaosFile(cluster);
+  return file && Network.extend(file.url, cluster.topology, { zones: zonesOf(cluster) });
+}
+
+function zonesOf(cluster: ClusterFile): ZoneSettings {
+  return readZoneSettings(dirname(cluster.file));
 }
 
 /** Cleans up after a stopped cluster: stops its Toxiproxy server, or removes its proxies from a shared one. */

@@ -1,10 +1,23 @@
-/** Manages a cluster's proxies: one per directed pair of nodes, and one for each node's clients. */
-import { Toxiproxy, type ToxicAttributeTypes, type ToxicDirection, type ToxicType } from 'toxiproxy-node-client';
+/** Manages a cluster's proxies: to each node, one from every other node, every named client and the unnamed clients. */
+import type { ToxicDirection, ToxicType } from 'toxiproxy-node-client';
 import { nodeNamed, type NodeTopology, type Topology } from '../src/core/cluster-file/topology.js';
-import { FulcrumError, invalidArgument } from '../src/core/errors.js';
+import { invalidArgument } from '../src/core/errors.js';
+import { CLIENTS, Parties, type NamedClient } from './parties.js';
+import {
+  ClusterProxies,
+  type ListedProxy,
+  type ListedToxic,
+  type NewToxic,
+  type ProxyId,
+} from './toxiproxy/cluster-proxies.js';
+import { parseZoneLatency } from './zone-latency.js';
+import type { ZoneSettings } from './zone-settings.js';
 
-/** The name that refers to all clients as the sender or receiver of a fault. */
-export const CLIENTS = 'clients';
+/** The label of the toxics that simulate the distance between zones. They are not faults. */
+const BASELINE = 'zones.baseline';
+/** Label prefix of the copies that apply a fault on `clients` to the proxies of named clients. */
+const INHERITED = `${CLIENTS}.`;
+const STREAMS = ['upstream', 'downstream'] as const;
 
 /** A directed link from a sender to a receiver. */
 export interface Pair {
@@ -16,12 +29,6 @@ export function isSamePair(one: Pair, other: Pair): boolean {
   return one.from === other.from && one.to === other.to;
 }
 
-/** The proxy through which `from` connects to `to`. */
-interface Path extends Pair {
-  /** The host:port on which the proxy listens. */
-  readonly address: string;
-}
-
 /** An active toxic (a Toxiproxy fault), with the direction that it affects and the label of its fault. */
 export interface PlacedToxic extends Pair {
   readonly label: string;
@@ -30,91 +37,135 @@ export interface PlacedToxic extends Pair {
   readonly toxicity: number;
 }
 
-export interface NewToxic {
-  readonly type: ToxicType;
-  readonly attributes: ToxicAttributeTypes;
-  /** Fraction of connections affected. Default: 1. */
-  readonly toxicity?: number | undefined;
-}
-
 /** Returns the upstream host:port of the proxy through which `from` connects to `to`. */
 export type Upstream = (from: string, to: NodeTopology) => string;
 
 const itsAddress: Upstream = (_, { address }) => address;
 
-interface ListedProxy {
-  readonly name: string;
-  readonly listen: string;
-  readonly upstream: string;
-  readonly toxics: readonly {
-    readonly name: string;
-    readonly type: ToxicType;
-    readonly stream: ToxicDirection;
-    readonly toxicity: number;
-    readonly attributes: Readonly<Record<string, number>>;
-  }[];
-}
-
-/** One direction of traffic (upstream or downstream) through one proxy. */
-interface Stream {
-  readonly proxy: string;
-  readonly stream: ToxicDirection;
+interface NetworkOptions {
+  /** Default: the target node's address. */
+  readonly upstream?: Upstream | undefined;
+  readonly zones?: ZoneSettings | undefined;
 }
 
 export class Network {
+  /** http://host:port of the Toxiproxy API. */
+  readonly url: string;
   readonly nodes: readonly string[];
-  readonly #cluster: string;
-  readonly #toxiproxy: Toxiproxy;
+  readonly parties: Parties;
 
   private constructor(
-    /** http://host:port of the Toxiproxy API. */
-    readonly url: string,
-    topology: Topology,
-    private readonly paths: readonly Path[],
+    private readonly server: ClusterProxies,
+    private readonly topology: Topology,
+    /** The proxies at the time of attaching. */
+    private readonly proxies: readonly ListedProxy[],
+    private readonly options: NetworkOptions,
   ) {
-    this.nodes = topology.nodes.map(({ id }) => id);
-    this.#cluster = topology.name;
-    this.#toxiproxy = new Toxiproxy(url);
+    this.url = server.url;
+    this.parties = new Parties(topology.nodes, clientsOf(topology, proxies));
+    this.nodes = this.parties.nodes;
   }
 
   /** Creates the proxies, replacing any left by a cluster of the same name. */
-  static async create(url: string, topology: Topology, upstream?: Upstream): Promise<Network> {
+  static async create(url: string, topology: Topology, options?: NetworkOptions): Promise<Network> {
     refuseReservedName(topology);
-    await removeProxies(url, topology.name);
-    return Network.extend(url, topology, upstream);
+    await new ClusterProxies(url, topology.name).removeAll();
+    return Network.extend(url, topology, options);
   }
 
-  /** Creates the proxies of new nodes. A client proxy listens on the node's advertised address, if it has one. */
-  static async extend(url: string, topology: Topology, upstream = itsAddress): Promise<Network> {
-    const existing = new Map((await proxiesOf(url, topology.name)).map((proxy) => [proxy.name, proxy.upstream]));
-    const wanted = pathsOf(topology).map(({ from, to }) => ({
-      name: proxyName(topology.name, from, to),
-      listen: (from === CLIENTS ? nodeNamed(topology, to).advertise : undefined) ?? '127.0.0.1:0',
-      upstream: upstream(from, nodeNamed(topology, to)),
-      enabled: true,
+  /**
+   * Creates the proxies of new nodes and clients, and updates the latency between zones. The proxy of the unnamed
+   * clients listens on the node's advertised address, if it has one.
+   */
+  static async extend(
+    url: string,
+    topology: Topology,
+    options: NetworkOptions = {},
+    newClients: readonly NamedClient[] = [],
+  ): Promise<Network> {
+    const { upstream = itsAddress } = options;
+    const server = new ClusterProxies(url, topology.name);
+    const existing = await server.list();
+    const wanted = pathsOf(topology, [...clientsOf(topology, existing), ...newClients]).map((path) => ({
+      ...path,
+      listen: (path.from === CLIENTS ? nodeNamed(topology, path.to).advertise : undefined) ?? '127.0.0.1:0',
+      upstream: upstream(path.from, nodeNamed(topology, path.to)),
     }));
     // Also recreate any proxy that points to the wrong address: it belonged to a removed node with the same name.
-    const missing = wanted.filter((proxy) => existing.get(proxy.name) !== proxy.upstream);
-    if (missing.length > 0) await asked(url, new Toxiproxy(url).populate(missing));
-    return Network.attach(url, topology);
+    await server.create(
+      wanted.filter((proxy) => existing.find((one) => isSamePair(one, proxy))?.upstream !== proxy.upstream),
+    );
+    const network = await Network.attach(url, topology, options);
+    await network.#applyBaseline();
+    return network;
   }
 
   /** Connects to a cluster's existing proxies. */
-  static async attach(url: string, topology: Topology): Promise<Network> {
-    const listed = new Map((await proxiesOf(url, topology.name)).map((proxy) => [proxy.name, proxy.listen]));
-    const paths = pathsOf(topology).map(({ from, to }) => {
-      const address = listed.get(proxyName(topology.name, from, to));
-      if (address === undefined) throw lost(url, `the server has no proxy from ${from} to ${to}`);
-      return { from, to, address };
-    });
-    return new Network(url, topology, paths);
+  static async attach(url: string, topology: Topology, options: NetworkOptions = {}): Promise<Network> {
+    const server = new ClusterProxies(url, topology.name);
+    const proxies = await server.list();
+    const missing = pathsOf(topology, []).find((path) => !proxies.some((proxy) => isSamePair(proxy, path)));
+    if (missing !== undefined) throw server.failure(`the server has no proxy from ${missing.from} to ${missing.to}`);
+    return new Network(server, topology, proxies, options);
+  }
+
+  /**
+   * Returns the network with proxies for a named client, which inherits the active faults on `clients`. Throws
+   * INVALID_ARGUMENT if the name or zone is invalid, or if the client exists in another zone.
+   */
+  async withClient(client: NamedClient): Promise<Network> {
+    const { name, zone } = client;
+    const problem = this.parties.clientProblem(client);
+    if (problem !== undefined) throw invalidArgument(`The client was not created: ${problem}.`);
+    if (this.parties.isClient(name)) {
+      if (zone === undefined || zone === this.zoneOf(name)) return this;
+      throw invalidArgument(
+        `Client ${name} is already in zone ${this.zoneOf(name)}. Use another name for zone ${zone}.`,
+      );
+    }
+    const network = await Network.extend(this.url, this.topology, this.options, [client]);
+    const shared = network.proxies.filter(({ from, to }) => from === CLIENTS && this.nodes.includes(to));
+    await Promise.all(
+      shared.flatMap(({ to, toxics }) =>
+        toxics
+          .filter(isFault)
+          .map((toxic) =>
+            this.server.addToxic({ from: name, to, client }, { ...toxic, label: INHERITED + toxic.label }),
+          ),
+      ),
+    );
+    return network;
   }
 
   /** Returns the address of the proxy through which `from` connects to `to`. */
   address(from: string, to: string): string {
-    const path = this.paths.find((one) => isSamePair(one, { from, to }));
-    if (path === undefined) throw new Error(`there is no proxy for connections from ${from} to ${to}`);
-    return path.address;
+    const proxy = this.proxies.find((one) => isSamePair(one, { from, to }));
+    if (proxy === undefined) throw new Error(`there is no proxy for connections from ${from} to ${to}`);
+    return proxy.listen;
+  }
+
+  /** Translates a node's advertised address to a named client's proxy. Any other address is returned unchanged. */
+  route(client: string, address: string): string {
+    const node = this.nodes.find((id) => this.address(CLIENTS, id) === address);
+    return node === undefined ? address : this.address(client, node);
+  }
+
+  /** Returns the zone of a node, a named client or the unnamed `clients`; undefined in a cluster without zones. */
+  zoneOf(party: string): string | undefined {
+    const { parties } = this;
+    if (!parties.isClient(party)) return this.topology.nodes.find(({ id }) => id === party)?.zone;
+    const usual = parties.zones.find((zone) => zone === this.options.zones?.clientZone) ?? parties.zones[0];
+    return parties.client(party)?.zone ?? usual;
+  }
+
+  /** Returns the round-trip time that the distance between their zones adds for two nodes or clients. */
+  baselineMs(one: string, other: string): number {
+    return parseZoneLatency(this.options.zones?.latency ?? '0')(this.zoneOf(one), this.zoneOf(other));
+  }
+
+  /** Whether a fault on the link `fault` applies to `link`. */
+  affects(fault: Pair, link: Pair): boolean {
+    return this.parties.includes(fault.from, link.from) && this.parties.includes(fault.to, link.to);
   }
 
   /** Returns the topology with chaos mode enabled and all connections routed through the proxies. */
@@ -133,99 +184,109 @@ export class Network {
    * Adds a toxic to all data that `from` sends to `to`: requests on connections that `from` opened, and responses on
    * connections that `to` opened. A label can be used once per direction.
    */
-  async add(label: string, from: string, to: string, { type, attributes, toxicity = 1 }: NewToxic): Promise<void> {
+  async add(label: string, from: string, to: string, toxic: NewToxic): Promise<void> {
+    // Named clients may have been created since this object attached.
+    const proxies = [from, to].includes(CLIENTS) ? await this.server.list() : this.proxies;
+    const candidates = STREAMS.flatMap((stream) =>
+      [label, INHERITED + label].map((name) => ({ ...toxic, stream, label: name })),
+    );
     await Promise.all(
-      this.#streams(from, to).map(async ({ proxy, stream }) => {
-        const body = { name: `${label}.${stream}`, type, stream, toxicity, attributes };
-        await asked(this.url, this.#toxiproxy.api.post(`${this.url}/proxies/${proxy}/toxics`, body));
-      }),
+      proxies.flatMap((proxy) =>
+        candidates
+          .filter((one) => belongsTo(faultOf(proxy, one), label, from, to))
+          .map((one) => this.server.addToxic(proxy, one)),
+      ),
     );
   }
 
   /** Removes Toxiproxy faults (toxics): all of them, or only those with this label or on this directed link. */
   async remove(label?: string, from?: string, to?: string): Promise<void> {
-    const within = from === undefined || to === undefined ? undefined : this.#streams(from, to);
-    const proxies = await proxiesOf(this.url, this.#cluster);
-    const doomed = proxies.flatMap(({ name, toxics }) =>
-      toxics
-        .filter((toxic) => label === undefined || labelOf(toxic.name) === label)
-        .filter(({ stream }) => within?.some((one) => one.proxy === name && one.stream === stream) ?? true)
-        .map((toxic) => `${this.url}/proxies/${name}/toxics/${toxic.name}`),
+    await Promise.all(
+      (await this.server.list()).flatMap((proxy) =>
+        proxy.toxics
+          .filter((toxic) => isFault(toxic) && belongsTo(faultOf(proxy, toxic), label, from, to))
+          .map((toxic) => this.server.removeToxic(proxy, toxic)),
+      ),
     );
-    await Promise.all(doomed.map((path) => asked(this.url, this.#toxiproxy.api.delete(path))));
   }
 
-  /**
-   * Returns the active Toxiproxy faults. A node-to-node fault is listed once, although it is installed on two proxies.
-   */
+  /** Returns the active Toxiproxy faults. A fault is listed once, although it may be installed on several proxies. */
   async toxics(): Promise<PlacedToxic[]> {
-    const proxies = await proxiesOf(this.url, this.#cluster);
-    const placed = proxies.flatMap(({ name, toxics }) =>
-      toxics.map(({ name: toxic, type, stream, attributes, toxicity }): PlacedToxic => {
-        const [, dialler = '', dialled = ''] = name.split('.');
-        const [from, to] = stream === 'upstream' ? [dialler, dialled] : [dialled, dialler];
-        return { label: labelOf(toxic), from, to, type, attributes, toxicity };
-      }),
+    const isPresent = ({ from, to, client }: ProxyId): boolean =>
+      this.nodes.includes(to) && (client !== undefined || from === CLIENTS || this.nodes.includes(from));
+    const active = (await this.server.list()).filter(isPresent).flatMap((proxy) =>
+      proxy.toxics.filter(isFault).map(({ type, attributes, toxicity, ...toxic }) => ({
+        ...faultOf(proxy, toxic),
+        type,
+        attributes,
+        toxicity,
+      })),
     );
-    const isPresent = (party: string): boolean => party === CLIENTS || this.nodes.includes(party);
-    const active = placed.filter(({ from, to }) => isPresent(from) && isPresent(to));
     return [...new Map(active.map((one) => [`${one.label} ${one.from} ${one.to}`, one])).values()];
   }
 
   /** Deletes the cluster's proxies. */
   close(): Promise<void> {
-    return removeProxies(this.url, this.#cluster);
+    return this.server.removeAll();
   }
 
-  #streams(from: string, to: string): Stream[] {
-    const streams: Stream[] = [];
-    if (to !== CLIENTS) streams.push({ proxy: proxyName(this.#cluster, from, to), stream: 'upstream' });
-    if (from !== CLIENTS) streams.push({ proxy: proxyName(this.#cluster, to, from), stream: 'downstream' });
-    return streams;
+  /** Delays each direction of each proxy by half of the round trip between the zones at its ends. */
+  async #applyBaseline(): Promise<void> {
+    if (this.options.zones === undefined) return;
+    const apply = async (proxy: ListedProxy, stream: ToxicDirection): Promise<void> => {
+      const halfMs = this.baselineMs(proxy.from, proxy.to) / 2;
+      const latency = stream === 'upstream' ? Math.floor(halfMs) : Math.ceil(halfMs);
+      const present = proxy.toxics.find((toxic) => !isFault(toxic) && toxic.stream === stream);
+      if (latency === (present?.attributes['latency'] ?? 0)) return;
+      if (present !== undefined) await this.server.removeToxic(proxy, present);
+      if (latency === 0) return;
+      await this.server.addToxic(proxy, { label: BASELINE, stream, type: 'latency', attributes: { latency } });
+    };
+    for (const proxy of this.proxies) await Promise.all(STREAMS.map((stream) => apply(proxy, stream)));
   }
 }
 
-function pathsOf({ nodes }: Topology): Pair[] {
+function pathsOf({ nodes }: Topology, clients: readonly NamedClient[]): ProxyId[] {
   const ids = nodes.map(({ id }) => id);
-  return ids.flatMap((to) => [...ids.filter((id) => id !== to), CLIENTS].map((from) => ({ from, to })));
+  return ids.flatMap((to) => [
+    ...[...ids.filter((id) => id !== to), CLIENTS].map((from) => ({ from, to })),
+    ...clients.map((client) => ({ from: client.name, to, client })),
+  ]);
 }
 
-/** The dot is a safe separator, because cluster and node names cannot contain one. */
-function proxyName(cluster: string, from: string, to: string): string {
-  return `${cluster}.${from}.${to}`;
+/** Returns the named clients that have proxies. Throws INVALID_ARGUMENT if a node has the name of one. */
+function clientsOf({ nodes }: Topology, proxies: readonly ProxyId[]): NamedClient[] {
+  const zones = new Map(
+    proxies.flatMap(({ from, client }) => (client === undefined ? [] : [[from, client.zone] as const])),
+  );
+  const clash = nodes.find(({ id }) => zones.has(id));
+  if (clash === undefined) return [...zones].map(([name, zone]) => ({ name, zone }));
+  throw invalidArgument(`A node cannot be called ${clash.id}, because a client has that name. Choose another ID.`);
 }
 
-function labelOf(toxic: string): string {
-  return toxic.replace(/\.(?:up|down)stream$/, '');
+function isFault({ label }: ListedToxic): boolean {
+  return label !== BASELINE;
+}
+
+type FaultId = Pick<PlacedToxic, 'label' | 'from' | 'to'>;
+
+/** Returns the label and the directed link of the fault that a toxic on this proxy implements. */
+function faultOf(proxy: ProxyId, { label, stream }: Pick<ListedToxic, 'label' | 'stream'>): FaultId {
+  if (proxy.client !== undefined && label.startsWith(INHERITED)) {
+    return faultOf({ from: CLIENTS, to: proxy.to }, { label: label.slice(INHERITED.length), stream });
+  }
+  return stream === 'upstream' ? { label, from: proxy.from, to: proxy.to } : { label, from: proxy.to, to: proxy.from };
+}
+
+/** Whether the fault has this label and link. An omitted label or link matches every fault. */
+function belongsTo(fault: FaultId, label = fault.label, from?: string, to?: string): boolean {
+  return fault.label === label && (from === undefined || to === undefined || isSamePair(fault, { from, to }));
 }
 
 function refuseReservedName({ nodes }: Topology): void {
   if (nodes.every(({ id }) => id !== CLIENTS)) return;
   const message = `A node cannot be called ${CLIENTS} in chaos mode: the name is reserved for the cluster's clients.`;
   throw invalidArgument(message);
-}
-
-async function proxiesOf(url: string, cluster: string): Promise<ListedProxy[]> {
-  const { data } = await asked(url, new Toxiproxy(url).api.get<Record<string, ListedProxy>>(`${url}/proxies`));
-  return Object.values(data).filter(({ name }) => name.startsWith(`${cluster}.`));
-}
-
-/** Removes the proxies of one cluster; others on the same server stay. */
-export async function removeProxies(url: string, cluster: string): Promise<void> {
-  const { api } = new Toxiproxy(url);
-  const proxies = await proxiesOf(url, cluster);
-  await Promise.all(proxies.map(({ name }) => asked(url, api.delete(`${url}/proxies/${name}`))));
-}
-
-async function asked<T>(url: string, answer: Promise<T>): Promise<T> {
-  return answer.catch((error: unknown) => {
-    throw lost(url, (error as Error).message, error);
-  });
-}
-
-function lost(url: string, why: string, cause?: unknown): FulcrumError {
-  const message = `A request to the Toxiproxy server at ${url} failed: ${why}. Is it still running?`;
-  return new FulcrumError({ code: 'UNAVAILABLE', message, definite: false, retryable: true }, { cause });
 }
 
 /**

@@ -6,7 +6,9 @@ import type { Janitor } from '../cluster/processes/orphan-cleanup.js';
 import { killAndWait } from '../cluster/processes/signals.js';
 import type { Topology } from '../src/core/cluster-file/topology.js';
 import { Network, type Upstream } from './network.js';
+import type { NamedClient } from './parties.js';
 import { chooseToxiproxy, type ChosenToxiproxy } from './toxiproxy/toxiproxy-choice.js';
+import { writeZoneSettings, type ZoneSettings } from './zone-settings.js';
 
 const REAPER = fileURLToPath(new URL('./toxiproxy/proxy-reaper.js', import.meta.url));
 
@@ -18,22 +20,28 @@ interface ProxiedLinksOptions {
   readonly janitor: Janitor | undefined;
   /** Chooses each proxy's upstream. Default: the target node's address. */
   readonly upstream?: Upstream | undefined;
+  /** The latency between zones, which is saved in `folder`. */
+  readonly zones?: ZoneSettings | undefined;
 }
 
 export class ProxiedLinks {
   #network: Network | undefined;
+  #updated: Promise<unknown> = Promise.resolve();
 
   private constructor(
     readonly toxiproxy: ChosenToxiproxy,
     private readonly janitor: Janitor | undefined,
-    private readonly upstream: Upstream | undefined,
+    private readonly options: Pick<ProxiedLinksOptions, 'upstream' | 'zones'>,
   ) {}
 
-  static async open({ folder, use, janitor, upstream }: ProxiedLinksOptions): Promise<ProxiedLinks> {
+  static async open({ folder, use, janitor, upstream, zones = {} }: ProxiedLinksOptions): Promise<ProxiedLinks> {
+    await writeZoneSettings(folder, zones);
     const logFile = join(folder, 'toxiproxy.log');
-    const toxiproxy = await chooseToxiproxy({ use, withParent: janitor !== undefined, logFile });
+    // On a busy connection, toxiproxy-server overlaps two latency toxics. The embedded server adds them up.
+    const preferEmbedded = (zones.latency ?? '0') !== '0';
+    const toxiproxy = await chooseToxiproxy({ use, preferEmbedded, withParent: janitor !== undefined, logFile });
     if (toxiproxy.process !== undefined) janitor?.watch(toxiproxy.process);
-    return new ProxiedLinks(toxiproxy, janitor, upstream);
+    return new ProxiedLinks(toxiproxy, janitor, { upstream, zones });
   }
 
   /** The cluster's current proxies. Throws if {@link rewire} has not created them yet. */
@@ -46,7 +54,7 @@ export class ProxiedLinks {
   async rewire(topology: Topology): Promise<Topology> {
     await this.releasePorts();
     if (this.toxiproxy.kind === 'given' && this.janitor !== undefined) reapLater(this.toxiproxy.url, topology.name);
-    this.#network = await Network.create(this.toxiproxy.url, topology, this.upstream);
+    this.#network = await Network.create(this.toxiproxy.url, topology, this.options);
     return this.#network.rewire(topology);
   }
 
@@ -57,8 +65,21 @@ export class ProxiedLinks {
 
   /** Creates proxies for nodes that joined the cluster, and returns the topology with the proxy addresses. */
   async extend(topology: Topology): Promise<Topology> {
-    this.#network = await Network.extend(this.toxiproxy.url, topology, this.upstream);
-    return this.#network.rewire(topology);
+    const network = await this.#update(() => Network.extend(this.toxiproxy.url, topology, this.options));
+    return network.rewire(topology);
+  }
+
+  /** Creates a named client's proxies, unless they exist. */
+  async addClient(client: NamedClient): Promise<void> {
+    await this.#update(() => this.network.withClient(client));
+  }
+
+  /** Runs changes in sequence, so that a node and a client that are added concurrently get a proxy between them. */
+  #update(change: () => Promise<Network>): Promise<Network> {
+    const run = async (): Promise<Network> => (this.#network = await change());
+    const updated = this.#updated.then(run, run);
+    this.#updated = updated;
+    return updated;
   }
 
   /** Removes the proxies, and stops the server if this process started it. */

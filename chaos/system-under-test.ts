@@ -6,9 +6,11 @@ import type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 export interface SystemUnderTest extends ChaosTarget {
   readonly toxiproxy: { readonly kind: ToxiproxyKind };
   /** The nodes, each with the host:port that clients connect to. */
-  readonly nodes: readonly { readonly id: string; readonly address: string }[];
+  readonly nodes: readonly { readonly id: string; readonly address: string; readonly zone?: string | undefined }[];
   /** Connects a client, by default to all nodes. */
-  connect(options: Pick<ConnectOptions, 'nodes' | 'discover' | 'name'>): Promise<Client>;
+  connect(
+    options: Pick<ConnectOptions, 'nodes' | 'discover' | 'name'> & { readonly zone?: string | undefined },
+  ): Promise<Client>;
   /** Applies a partition such as `n1 | n2 n3`, replacing the previous one. */
   partition(expression: string): Promise<void>;
   /** Sets the added latency of one direction of a link; 0 removes it. `*` means every node. */

@@ -25,6 +25,7 @@ import { spawnNode, type NodeChild } from './processes/node-child.js';
 import { pauseProcess, resumeProcess, killAndWait, stopProcess } from './processes/signals.js';
 import { waitUntil } from './processes/wait.js';
 import { randomFreePorts } from './processes/ports.js';
+import { allFinished, selectNodes } from './node-selection.js';
 import { nextId, topologyAfter, withNewNode } from './planned-topology.js';
 import {
   clientAddress,
@@ -140,9 +141,14 @@ export class LocalCluster implements AsyncDisposable {
    */
   async connect(options: ConnectOptions = {}): Promise<Client> {
     const tls = options.tls ?? this.tls;
-    const client = await connect({ ...this.credentials, nodes: this.addresses, ...options, tls });
+    const client = await this.openClient({ ...this.credentials, nodes: this.addresses, ...options, tls });
     this.#clients.add(client);
     return client;
+  }
+
+  /** Hook that opens a client, so that a subclass can route its connections through proxies. */
+  protected openClient(options: ConnectOptions): Promise<Client> {
+    return connect(options);
   }
 
   /** Returns a shared admin client for node status, policy, membership and users. {@link stop} closes it. */
@@ -164,12 +170,12 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Kills a node with SIGKILL to simulate a crash. Resolves once the process has exited.
+   * Kills a node, or all nodes of a zone, with SIGKILL to simulate a crash. Resolves once they have exited.
    *
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or the cluster has been stopped.
    */
-  async kill(id: string): Promise<void> {
-    await killAndWait(this.#child(id));
+  async kill(nodeOrZone: string): Promise<void> {
+    await allFinished(this.#select(nodeOrZone).map(killAndWait));
   }
 
   /** Starts a new node and rebalances keys onto it. Resolves with the node's ID when rebalancing is complete. */
@@ -247,17 +253,22 @@ export class LocalCluster implements AsyncDisposable {
 
   /**
    * Restarts a node with its existing data, stopping it first if it is running. Resolves once the node is ready and its
-   * peers have reconnected (or have had 10 s to do so). Concurrent restarts of one node run in sequence.
+   * peers have reconnected (or have had 10 s to do so). Concurrent restarts of one node run in sequence. The nodes of
+   * a zone restart together.
    *
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown; `UNAVAILABLE`, with the end of the node's log, if
    * it fails to start.
    */
-  async restart(id: string): Promise<void> {
-    await this.startAgain(id, 'ready');
+  async restart(nodeOrZone: string): Promise<void> {
+    await this.startAgain(nodeOrZone, 'ready');
     await awaitLinks(this.#cluster.topology.nodes);
   }
 
-  protected startAgain(id: string, until: StartupStage): Promise<void> {
+  protected async startAgain(nodeOrZone: string, until: StartupStage): Promise<void> {
+    await allFinished(this.#select(nodeOrZone).map(({ node }) => this.#queueStart(node.id, until)));
+  }
+
+  #queueStart(id: string, until: StartupStage): Promise<void> {
     const start = (): Promise<void> => this.#startAgain(id, until);
     const started = (this.#starts.get(id) ?? Promise.resolve()).then(start, start);
     this.#starts.set(id, started);
@@ -286,21 +297,21 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Pauses a node with SIGSTOP: its connections stay open, but it does not respond. Resolves once it is paused.
+   * Pauses a node or zone with SIGSTOP: its connections stay open, but it does not respond. Resolves once it is paused.
    *
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or not running.
    */
-  async pause(id: string): Promise<void> {
-    await pauseProcess(this.#running(id).pid);
+  async pause(nodeOrZone: string): Promise<void> {
+    await allFinished(this.#running(nodeOrZone).map(({ pid }) => pauseProcess(pid)));
   }
 
   /**
-   * Resumes a paused node with SIGCONT. Resolves once the process runs; its peers may take a moment to notice.
+   * Resumes a paused node or zone with SIGCONT. Resolves once it runs; its peers may take a moment to notice.
    *
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or not running.
    */
-  async resume(id: string): Promise<void> {
-    await resumeProcess(this.#running(id).pid);
+  async resume(nodeOrZone: string): Promise<void> {
+    await allFinished(this.#running(nodeOrZone).map(({ pid }) => resumeProcess(pid)));
   }
 
   /** Closes the clients, stops every node and deletes the data folder if it is temporary. Safe to call twice. */
@@ -328,9 +339,15 @@ export class LocalCluster implements AsyncDisposable {
     return child;
   }
 
-  #running(id: string): NodeChild {
-    const child = this.#child(id);
-    if (child.exit === undefined) return child;
-    throw invalidArgument(`Node ${id} is not running; start it again with restart('${id}').`);
+  #select(nodeOrZone: string): NodeChild[] {
+    return selectNodes(this.#cluster.topology.nodes, nodeOrZone).map(({ id }) => this.#child(id));
+  }
+
+  /** Returns the selected nodes that are running. Throws INVALID_ARGUMENT if there are none. */
+  #running(nodeOrZone: string): NodeChild[] {
+    const running = this.#select(nodeOrZone).filter(({ exit }) => exit === undefined);
+    if (running.length > 0) return running;
+    const kind = this.#children.has(nodeOrZone) ? 'Node' : 'Zone';
+    throw invalidArgument(`${kind} ${nodeOrZone} is not running; start it again with restart('${nodeOrZone}').`);
   }
 }

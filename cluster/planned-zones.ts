@@ -3,7 +3,7 @@ import { NAME_PATTERN } from '../src/core/cluster-file/schema.js';
 import type { NodeTopology, Topology } from '../src/core/cluster-file/topology.js';
 import { invalidArgument } from '../src/core/errors.js';
 
-type ZonedNode = Pick<NodeTopology, 'id' | 'zone'>;
+export type ZonedNode = Pick<NodeTopology, 'id' | 'zone'>;
 
 /** Returns the distinct zones of the nodes, in order of first appearance. */
 export function zoneNames(nodes: readonly ZonedNode[]): string[] {
@@ -56,14 +56,19 @@ export function refuseOtherZones({ nodes }: Topology, wanted: readonly string[])
   );
 }
 
+/** Returns the first of the zones with the fewest nodes, or undefined if there are no zones. */
+export function smallestZone(nodes: readonly ZonedNode[]): string | undefined {
+  const size = (zone: string): number => nodes.filter((node) => node.zone === zone).length;
+  return zoneNames(nodes).sort((a, b) => size(a) - size(b))[0];
+}
+
 /**
  * Returns the zone of a joining node: `wanted`, or else the zone with the fewest nodes. Throws INVALID_ARGUMENT if a
  * zone is requested in a cluster without zones.
  */
 export function zoneOfNewNode({ name, nodes }: Topology, wanted: string | undefined): string | undefined {
   const zones = zoneNames(nodes);
-  const size = (zone: string): number => nodes.filter((node) => node.zone === zone).length;
-  if (wanted === undefined) return zones.sort((a, b) => size(a) - size(b))[0];
+  if (wanted === undefined) return smallestZone(nodes);
   if (!zones.includes(wanted)) checkZoneName(wanted);
   if (zones.length > 0) return wanted;
   throw invalidArgument(

@@ -19,6 +19,8 @@ const EXTENDED = [
   'test/chaos/cassandra',
   'test/chaos/faults/after-membership-changes.test.ts',
   'test/chaos/faults/faults.test.ts',
+  'test/chaos/faults/named-clients.test.ts',
+  'test/chaos/faults/zones.test.ts',
   'test/chaos/cleanup.test.ts',
   'test/chaos/node-faults.test.ts',
   'test/chaos/proxy-server/conformance.test.ts',

@@ -1,7 +1,7 @@
 /** Probes the network path to a Cassandra node with a client request or an internode handshake. */
 import { connect } from 'node:net';
 import { crc32 } from 'node:zlib';
-import { CLIENTS } from '../network.js';
+import { CLIENTS } from '../parties.js';
 import type { PathProbe, PathProbeOptions, PathProbeResult } from '../faults/fault.js';
 import { frame, OPCODE } from './cql-probe.js';
 import type { CassandraPlan } from './node-settings.js';

@@ -1,14 +1,20 @@
-/** Faults that erase a node's data or roll it back to an earlier copy. */
+/** Faults that erase the data of a node or zone, or roll it back to an earlier copy. */
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import type { LocalCluster } from '../../cluster/local-cluster.js';
 import type { ChaosTarget, Fault } from './fault.js';
 import { kill, nodeAmong } from './node-faults.js';
+import { onNodeOrZone } from './zone-fault.js';
 
 type WithFolders = Pick<LocalCluster, 'nodes'>;
+type Restartable = WithFolders & Pick<LocalCluster, 'kill' | 'restart'>;
 
 /** Returns a fault that kills the node and deletes its data. Healing restarts it empty, with the same id. */
-export function loseDisk(cluster: ChaosTarget & WithFolders, id: string): Fault {
+export function loseDisk(cluster: ChaosTarget & WithFolders, nodeOrZone: string): Fault {
+  return onNodeOrZone(cluster.nodes, nodeOrZone, (id) => loseNodeDisk(cluster, id));
+}
+
+function loseNodeDisk(cluster: ChaosTarget & WithFolders, id: string): Fault {
   const killed = kill(cluster, id);
   return {
     ...killed,
@@ -43,7 +49,11 @@ export async function copyRunningFolder(folder: string, copy: string): Promise<v
  * Returns a fault that simulates restoring a stale disk snapshot. Injecting copies the node's data directory. Healing
  * kills the node, restores the copy and restarts the node.
  */
-export function rollbackDisk(cluster: WithFolders & Pick<LocalCluster, 'kill' | 'restart'>, id: string): Fault {
+export function rollbackDisk(cluster: Restartable, nodeOrZone: string): Fault {
+  return onNodeOrZone(cluster.nodes, nodeOrZone, (id) => rollbackNodeDisk(cluster, id));
+}
+
+function rollbackNodeDisk(cluster: Restartable, id: string): Fault {
   const copyOf = (folder: string): string => `${folder}.rollback`;
   let isCopied = false;
   return {

@@ -16,6 +16,7 @@ export interface Fault {
 
 export interface TargetNode {
   readonly id: string;
+  readonly zone?: string | undefined;
   /** The direct host:port of the node's gRPC server, bypassing the proxies. */
   readonly address: string;
   /** The host:port of the node's HTTP server, which serves /healthz and /readyz. */

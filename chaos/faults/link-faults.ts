@@ -1,12 +1,14 @@
 /** Network faults. Each one adds a Toxiproxy toxic to one or more directed links. */
 import { type OptionNames, checkOptions } from '../../src/core/option-names.js';
-import { CLIENTS, isSamePair, type NewToxic, type Pair, type PlacedToxic } from '../network.js';
+import { isSamePair, type Network, type Pair, type PlacedToxic } from '../network.js';
+import type { Parties } from '../parties.js';
+import type { NewToxic } from '../toxiproxy/cluster-proxies.js';
 import { probeLink, type LinkProbeResult } from './path-probe.js';
 import { newLabel, type ChaosTarget, type Fault, type PathProbeOptions } from './fault.js';
 import { invalidArgument } from '../../src/core/errors.js';
 
 interface Link {
-  /** The sender: a node id, `clients`, or `*` for every node. */
+  /** The sender: a node id, a zone, a named client, `clients`, or `*` for every node. */
   readonly from: string;
   /** The receiver, in the same format as `from`. */
   readonly to: string;
@@ -48,7 +50,7 @@ export function pairsFault(target: ChaosTarget, pairs: readonly Pair[], fault: L
             return `Toxiproxy does not list this fault on the link ${pair.from} > ${pair.to}`;
           // A partition or a dead node makes this fault impossible to measure. It is then enough that Toxiproxy lists
           // the fault.
-          if (isHidden(placed, pair, label)) return undefined;
+          if (isHidden(network, placed, pair, label)) return undefined;
           const sight = await probeLink(target, pair.from, pair.to, fault.look);
           return sight.nodesAnswer ? fault.missing(sight, pair) : undefined;
         }),
@@ -69,7 +71,7 @@ function linkFault(
   fault: Omit<LinkFault, 'description' | 'label'>,
 ): Fault {
   const description = `${kind} ${from} > ${to}${detail}`;
-  const pairs = pairsOf(from, to, target.network.nodes);
+  const pairs = pairsOf(from, to, target.network.parties);
   return pairsFault(target, pairs, { ...fault, description, label: label ?? newLabel(kind) });
 }
 
@@ -78,12 +80,12 @@ function isPlaced(placed: readonly PlacedToxic[], pair: Pair, label: string): bo
   return placed.some((toxic) => toxic.label === label && isSamePair(toxic, pair));
 }
 
-function isHidden(placed: readonly PlacedToxic[], pair: Pair, label: string): boolean {
+function isHidden(network: Network, placed: readonly PlacedToxic[], pair: Pair, label: string): boolean {
   return placed.some(
     (one) =>
       one.label !== label &&
       ['timeout', 'reset_peer'].includes(one.type) &&
-      (isSamePair(one, pair) || isSamePair(one, { from: pair.to, to: pair.from })),
+      (network.affects(one, pair) || network.affects(one, { from: pair.to, to: pair.from })),
   );
 }
 
@@ -112,10 +114,11 @@ export function latency(target: ChaosTarget, options: LatencyOptions): Fault {
     toxic: { type: 'latency', attributes: { latency: ms, jitter: jitterMs } },
     look: { timeoutMs: PROBE_TIMEOUT_MS + 2 * (ms + jitterMs) },
     missing({ asked, answered }, { from, to }) {
-      if (asked !== undefined && !(Number(asked.roundTripMs) >= leastMs)) {
+      const baselineMs = target.network.baselineMs(from, to);
+      if (asked !== undefined && !(Number(asked.roundTripMs) >= leastMs + baselineMs)) {
         return `the round trip from ${from} to ${to} took ${asked.roundTripMs?.toFixed(1)} ms, which does not show the added latency`;
       }
-      if (answered !== undefined && !(Number(answered.firstFrameMs) >= leastMs)) {
+      if (answered !== undefined && !(Number(answered.firstFrameMs) >= leastMs + baselineMs / 2)) {
         return `data from ${from} reached ${to} in ${answered.firstFrameMs?.toFixed(1)} ms, which does not show the added latency`;
       }
       return undefined;
@@ -150,7 +153,8 @@ export function bandwidth(target: ChaosTarget, options: BandwidthOptions): Fault
     toxic: { type: 'bandwidth', attributes: { rate: kbPerSecond } },
     look: { timeoutMs: PROBE_TIMEOUT_MS + 2 * PROBE_TRANSFER_MS, padding },
     missing({ asked }, { from, to }) {
-      if (asked === undefined || Number(asked.roundTripMs) >= leastMs) return undefined;
+      if (asked === undefined || Number(asked.roundTripMs) >= leastMs + target.network.baselineMs(from, to))
+        return undefined;
       return `${padding} bytes from ${from} to ${to} took ${asked.roundTripMs?.toFixed(1) ?? 'for ever'} ms`;
     },
   });
@@ -193,17 +197,17 @@ export function resets(target: ChaosTarget, options: ResetOptions): Fault {
 /** Wildcard that matches every node. */
 export const EVERY_NODE = '*';
 
-/** Expands `from` and `to` (a node id, `clients` or `*`) into directed links. Throws INVALID_ARGUMENT if none match. */
-export function pairsOf(from: string, to: string, nodes: readonly string[]): Pair[] {
-  const pairs = named(from, nodes).flatMap((one) => named(to, nodes).map((other) => ({ from: one, to: other })));
-  const real = pairs.filter((pair) => pair.from !== pair.to);
+/** Expands `from` and `to` (a node, zone, client or `*`) into directed links. Throws INVALID_ARGUMENT if none match. */
+export function pairsOf(from: string, to: string, parties: Parties): Pair[] {
+  const pairs = named(from, parties).flatMap((one) => named(to, parties).map((other) => ({ from: one, to: other })));
+  const real = pairs.filter((pair) => parties.areLinked(pair.from, pair.to));
   if (real.length > 0) return real;
-  throw invalidArgument(`There is no link from ${from} to ${to}: the two must differ.`);
+  throw invalidArgument(`There is no link from ${from} to ${to}: the two must differ, and one must be a node.`);
 }
 
-function named(name: string, nodes: readonly string[]): readonly string[] {
-  if (name === EVERY_NODE) return nodes;
-  if (name === CLIENTS || nodes.includes(name)) return [name];
-  const known = [...nodes, CLIENTS].join(', ');
+function named(name: string, parties: Parties): readonly string[] {
+  const found = name === EVERY_NODE ? parties.nodes : parties.expand(name);
+  if (found.length > 0) return found;
+  const known = parties.names.join(', ');
   throw invalidArgument(`There is no node ${JSON.stringify(name)}. Use one of ${known}, or * for every node.`);
 }

@@ -1,20 +1,22 @@
-/** Process, disk and clock faults of a single node. */
+/** Process, disk and clock faults of a node, or of all nodes in a zone. */
+import { selectNodes } from '../../cluster/node-selection.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 import { chaosState, setClock, setDisk } from '../../src/adapters/grpc/admin/chaos-client.js';
-import { FulcrumError, invalidArgument } from '../../src/core/errors.js';
+import { FulcrumError } from '../../src/core/errors.js';
 import { checkOptions, type OptionNames } from '../../src/core/option-names.js';
 import type { ChaosState, DiskFault } from '../../src/ports/chaos.js';
 import type { Credentials } from '../../src/ports/tls.js';
 import { credentialsOf, type ChaosTarget, type Fault, type ProcessState } from './fault.js';
+import { onNodeOrZone } from './zone-fault.js';
 
 /** Returns a fault that kills the node with SIGKILL. Healing restarts it with its data. */
-export function kill(target: ChaosTarget, id: string): Fault {
-  return processFault(target, id, 'kill', 'down', 'start');
+export function kill(target: ChaosTarget, nodeOrZone: string): Fault {
+  return onNodeOrZone(target.targets, nodeOrZone, (id) => processFault(target, id, 'kill', 'down', 'start'));
 }
 
 /** Returns a fault that suspends the node with SIGSTOP, leaving its connections open. Healing resumes it. */
-export function pause(target: ChaosTarget, id: string): Fault {
-  return processFault(target, id, 'pause', 'paused', 'resume');
+export function pause(target: ChaosTarget, nodeOrZone: string): Fault {
+  return onNodeOrZone(target.targets, nodeOrZone, (id) => processFault(target, id, 'pause', 'paused', 'resume'));
 }
 
 /** Returns a fault that kills or pauses a node. `state` is the expected process state while the fault is active. */
@@ -37,13 +39,17 @@ function processFault(
 }
 
 /** Returns a fault that delays each of the node's disk writes by `writeDelayMs`. */
-export function slowDisk(target: ChaosTarget, id: string, writeDelayMs: number): Fault {
-  return diskFault(target, id, { stalled: false, writeDelayMs }, `disk of ${id} ${writeDelayMs} ms slower`);
+export function slowDisk(target: ChaosTarget, nodeOrZone: string, writeDelayMs: number): Fault {
+  return onNodeOrZone(target.targets, nodeOrZone, (id) =>
+    diskFault(target, id, { stalled: false, writeDelayMs }, `disk of ${id} ${writeDelayMs} ms slower`),
+  );
 }
 
 /** Returns a fault that blocks the node's disk writes. They are neither synced nor acknowledged until it is healed. */
-export function stalledDisk(target: ChaosTarget, id: string): Fault {
-  return diskFault(target, id, { stalled: true, writeDelayMs: 0 }, `disk of ${id} stalled`);
+export function stalledDisk(target: ChaosTarget, nodeOrZone: string): Fault {
+  return onNodeOrZone(target.targets, nodeOrZone, (id) =>
+    diskFault(target, id, { stalled: true, writeDelayMs: 0 }, `disk of ${id} stalled`),
+  );
 }
 
 function diskFault(target: ChaosTarget, id: string, fault: DiskFault, description: string): Fault {
@@ -65,7 +71,11 @@ const WRITE_WAIT_MS = 2_000;
  * Returns a fault that simulates power loss: it stalls the disk, then kills the node, so unsynced writes are lost.
  * Healing restarts the node with its synced data.
  */
-export function powerCut(target: ChaosTarget, id: string): Fault {
+export function powerCut(target: ChaosTarget, nodeOrZone: string): Fault {
+  return onNodeOrZone(target.targets, nodeOrZone, (id) => nodePowerCut(target, id));
+}
+
+function nodePowerCut(target: ChaosTarget, id: string): Fault {
   const address = addressOf(target, id);
   const stalled = stalledDisk(target, id);
   const killed = kill(target, id);
@@ -97,11 +107,14 @@ const TOLERANCE = 0.5;
 const CLOCK_SKEW: OptionNames<ClockSkewOptions> = { offsetMs: true, driftPpm: true };
 
 /**
- * Returns a fault that adds an offset or drift to one node's clock. Healing steps the clock back to the correct time.
+ * Returns a fault that adds an offset or drift to the node's clock. Healing steps the clock back to the correct time.
  */
-export function clockSkew(target: ChaosTarget, id: string, options: ClockSkewOptions): Fault {
+export function clockSkew(target: ChaosTarget, nodeOrZone: string, options: ClockSkewOptions): Fault {
   checkOptions('clockSkew', options, CLOCK_SKEW);
-  const { offsetMs = 0, driftPpm = 0 } = options;
+  return onNodeOrZone(target.targets, nodeOrZone, (id) => nodeClockSkew(target, id, options));
+}
+
+function nodeClockSkew(target: ChaosTarget, id: string, { offsetMs = 0, driftPpm = 0 }: ClockSkewOptions): Fault {
   return innerFault(target, id, {
     description: `clock of ${id} ${skewText(offsetMs, driftPpm)}`,
     inject: (address, credentials) => setClock(address, { offsetMs, driftPpm }, credentials),
@@ -199,8 +212,5 @@ function addressOf({ targets }: ChaosTarget, id: string): string {
 
 /** Finds a node by id. Throws INVALID_ARGUMENT, listing the valid ids, if there is none. */
 export function nodeAmong<Node extends { readonly id: string }>(nodes: readonly Node[], id: string): Node {
-  const node = nodes.find((one) => one.id === id);
-  if (node !== undefined) return node;
-  const known = nodes.map((one) => one.id).join(', ');
-  throw invalidArgument(`There is no node ${JSON.stringify(id)}. The nodes are ${known}.`);
+  return selectNodes(nodes, id)[0]!;
 }

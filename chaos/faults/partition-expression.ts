@@ -7,17 +7,12 @@
  *     bridge n3         splits the other nodes into two halves that both reach n3
  *     ring              each node reaches only its two neighbours, in node order
  *
- * The first two forms accept `clients` for all clients, and do not affect unlisted nodes.
+ * A zone stands for its nodes, which stay connected to each other. The first two forms accept named clients, and
+ * `clients` for all clients. They do not affect unlisted nodes or clients.
  */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import type { Pair } from '../network.js';
-
-interface Parties {
-  /** The cluster's nodes, in order. */
-  readonly nodes: readonly string[];
-  /** The name that refers to all clients. */
-  readonly clients: string;
-}
+import { CLIENTS, type Parties } from '../parties.js';
 
 /** Returns the distinct directed links to cut. Throws INVALID_ARGUMENT if the expression is malformed. */
 export function parsePartition(expression: string, parties: Parties): Pair[] {
@@ -30,7 +25,7 @@ export function parsePartition(expression: string, parties: Parties): Pair[] {
 
 function parseClause(clause: string, parties: Parties): Pair[] {
   const [word = '', ...rest] = clause.split(/\s+/);
-  if (Object.hasOwn(SHAPES, word) && !parties.nodes.includes(word)) return SHAPES[word]!(clause, rest, parties.nodes);
+  if (Object.hasOwn(SHAPES, word) && !parties.names.includes(word)) return SHAPES[word]!(clause, rest, parties);
   const isOneWay = clause.includes('>');
   if (isOneWay && clause.includes('|'))
     throw refusal(clause, 'the clause mixes | and >; write two clauses separated by a comma');
@@ -40,32 +35,43 @@ function parseClause(clause: string, parties: Parties): Pair[] {
     throw refusal(clause, 'the clause has more than one >; separate one-way cuts with commas');
   if (sides.some((side) => side.length === 0))
     throw refusal(clause, 'one side is empty; name a node on each side of | or >');
-  for (const name of sides.flat()) check(clause, name, [...parties.nodes, parties.clients]);
-  refuseTwice(clause, sides.flat());
-  const [senders = [], receivers = []] = sides;
-  return isOneWay ? oneWay(senders, receivers) : apart(sides);
+  return cutsBetween(clause, sides, isOneWay, parties);
 }
 
-type Shape = (clause: string, named: readonly string[], nodes: readonly string[]) => Pair[];
+function cutsBetween(clause: string, sides: readonly string[][], isOneWay: boolean, parties: Parties): Pair[] {
+  for (const name of sides.flat()) check(clause, name, parties.names);
+  const groups = sides.map((side) => side.flatMap((name) => parties.expand(name)));
+  refuseTwice(clause, groups.flat());
+  const client = groups.flat().find((name) => parties.client(name) !== undefined);
+  if (client !== undefined && groups.flat().includes(CLIENTS))
+    throw refusal(clause, `"${CLIENTS}" already includes ${client}; name each client instead`);
+  const [senders = [], receivers = []] = groups;
+  const cuts = (isOneWay ? oneWay(senders, receivers) : apart(groups)).filter(({ from, to }) =>
+    parties.areLinked(from, to),
+  );
+  if (cuts.length === 0) throw refusal(clause, 'clients connect only to nodes, so one side must have a node');
+  return cuts;
+}
+
+type Shape = (clause: string, named: readonly string[], parties: Parties) => Pair[];
 
 const SHAPES: Readonly<Record<string, Shape>> = {
-  isolate(clause, named, nodes) {
+  isolate(clause, named, parties) {
     if (named.length === 0) throw refusal(clause, '"isolate" must say which node to isolate');
-    for (const name of named) check(clause, name, nodes);
-    refuseTwice(clause, named);
-    const others = nodes.filter((node) => !named.includes(node));
-    return apart([...named.map((name) => [name]), others]);
+    const groups = named.map((name) => nodesOf(clause, name, parties));
+    refuseTwice(clause, groups.flat());
+    return apart([...groups, parties.nodes.filter((node) => !groups.flat().includes(node))]);
   },
-  bridge(clause, named, nodes) {
+  bridge(clause, named, parties) {
     const [bridge] = named;
-    if (bridge === undefined || named.length > 1) throw refusal(clause, '"bridge" must name one node');
-    check(clause, bridge, nodes);
-    const others = nodes.filter((node) => node !== bridge);
-    if (others.length < 2) throw refusal(clause, 'a bridge partition needs at least 3 nodes');
+    if (bridge === undefined || named.length > 1) throw refusal(clause, '"bridge" must name one node or zone');
+    const kind = nodesOf(clause, bridge, parties).includes(bridge) ? 'nodes' : 'zones';
+    const others = parties[kind].filter((name) => name !== bridge).map((name) => parties.expand(name));
+    if (others.length < 2) throw refusal(clause, `a bridge partition needs at least 3 ${kind}`);
     const middle = Math.ceil(others.length / 2);
-    return apart([others.slice(0, middle), others.slice(middle)]);
+    return apart([others.slice(0, middle).flat(), others.slice(middle).flat()]);
   },
-  ring(clause, named, nodes) {
+  ring(clause, named, { nodes }) {
     if (named.length > 0) throw refusal(clause, '"ring" takes no names, because it applies to all nodes');
     if (nodes.length < 4)
       throw refusal(
@@ -89,6 +95,14 @@ function apart(sides: readonly (readonly string[])[]): Pair[] {
 
 function oneWay(senders: readonly string[], receivers: readonly string[]): Pair[] {
   return senders.flatMap((from) => receivers.map((to): Pair => ({ from, to })));
+}
+
+/** Expands a name that must be a node or a zone. */
+function nodesOf(clause: string, name: string, parties: Parties): string[] {
+  if (parties.client(name) !== undefined)
+    throw refusal(clause, `${name} is a client; to cut it off, write "${name} | ${parties.nodes.join(' ')}"`);
+  check(clause, name, [...parties.nodes, ...parties.zones]);
+  return parties.expand(name);
 }
 
 function check(clause: string, name: string, known: readonly string[]): void {

@@ -1,5 +1,5 @@
 /** Network partitions. Data is dropped while connections stay open, as with packet loss. */
-import { CLIENTS, isSamePair, type Pair } from '../network.js';
+import { isSamePair, type Pair } from '../network.js';
 import type { LinkProbeResult } from './path-probe.js';
 import { pairsFault } from './link-faults.js';
 import { credentialsOf, newLabel, type ChaosTarget, type Fault } from './fault.js';
@@ -22,7 +22,7 @@ export function partition(target: ChaosTarget, expression: string, label = newLa
 
 /** Returns the directed links that the expression cuts. Throws INVALID_ARGUMENT if it is malformed. */
 export function cutsOf({ network }: ChaosTarget, expression: string): Pair[] {
-  return parsePartition(expression, { nodes: network.nodes, clients: CLIENTS });
+  return parsePartition(expression, network.parties);
 }
 
 async function problemOf(
@@ -50,6 +50,6 @@ async function oneWayProblem(
   if (credentialsOf(target).tls !== undefined || target.look !== undefined) return undefined;
   if (sight.asked === undefined || sight.asked.firstFrameMs !== undefined) return undefined;
   const hurt = await target.network.toxics();
-  const isHurt = hurt.some((toxic) => isSamePair(toxic, { from: to, to: from }));
+  const isHurt = hurt.some((toxic) => target.network.affects(toxic, { from: to, to: from }));
   return isHurt ? undefined : `the reverse direction, ${to} > ${from}, is also blocked`;
 }

@@ -6,7 +6,6 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import { parseAddress, type HostPort } from '../../src/core/cluster-file/address.js';
 import type { Tls } from '../../src/ports/tls.js';
-import { CLIENTS } from '../network.js';
 import {
   credentialsOf,
   type ChaosTarget,
@@ -115,10 +114,13 @@ export async function probeLink(
   options: PathProbeOptions,
 ): Promise<LinkProbeResult> {
   const look = target.look ?? http2Probe(target);
-  const ends = [from, to].filter((id) => id !== CLIENTS);
+  const { network } = target;
+  const ends = [from, to].filter((id) => network.nodes.includes(id));
+  // Allow for the distance between zones: one round trip for the request and one for a TLS handshake.
+  const proxied = { ...options, timeoutMs: options.timeoutMs + 2 * network.baselineMs(from, to) };
   const [asked, answered, bare] = await Promise.all([
-    to === CLIENTS ? undefined : look(from, to, options),
-    from === CLIENTS ? undefined : look(to, from, options),
+    ends.includes(to) ? look(from, to, proxied) : undefined,
+    ends.includes(from) ? look(to, from, proxied) : undefined,
     Promise.all(ends.map((id) => look(undefined, id, { timeoutMs: options.timeoutMs }))),
   ]);
   return { asked, answered, nodesAnswer: bare.every((sight) => sight?.roundTripMs !== undefined) };

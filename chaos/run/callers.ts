@@ -7,7 +7,7 @@ import { recordHistory } from '../record-history.js';
 import type { Workload } from '../workloads.js';
 
 interface CallersOptions {
-  /** Clients by group name: a node id for a client pinned to that node, or `any` for one that uses all nodes. */
+  /** Clients by group name: a node id for one pinned to that node, and `any` or a scenario's name for the others. */
   readonly clients: ReadonlyMap<string, Client>;
   /** The workloads to run. Each client runs each workload in a separate concurrent loop. */
   readonly workloads: readonly Workload[];

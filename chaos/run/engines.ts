@@ -3,7 +3,7 @@ import { KEYSPACE_POLICIES } from '../../src/adapters/cassandra/connection-strin
 import { invalidArgument } from '../../src/core/errors.js';
 import { POLICIES, type Policy } from '../../src/core/policy.js';
 import { startChaosCassandra } from '../cassandra/chaos-cassandra.js';
-import { startChaosCluster } from '../chaos-cluster.js';
+import { startChaosCluster, type StartChaosClusterOptions } from '../chaos-cluster.js';
 import type { Action } from '../scenario/actions.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
@@ -26,7 +26,7 @@ export interface SubjectOptions {
 /** Starts a cluster of the chosen store, with three nodes by default. */
 export function startSubject(
   { engine, ...options }: SubjectOptions,
-  size: Partial<Pick<Scenario, 'nodes' | 'replicas'>> = {},
+  size: Pick<StartChaosClusterOptions, 'nodes' | 'replicas' | 'zones' | 'zoneLatency'> = {},
 ): Promise<SystemUnderTest> {
   return engine === 'cassandra' ? startChaosCassandra(options) : startChaosCluster({ ...options, ...size });
 }
@@ -45,8 +45,14 @@ export function policiesOn(engine: Engine | undefined, wanted: readonly Policy[]
 }
 
 /** Throws INVALID_ARGUMENT if the scenario needs an action or a cluster size that the store does not support. */
-export function assertScenarioSupported(engine: Engine | undefined, { name, nodes, replicas, steps }: Scenario): void {
+export function assertScenarioSupported(engine: Engine | undefined, scenario: Scenario): void {
   if (engine !== 'cassandra') return;
+  const { name, nodes, replicas, steps, zones = [], clients = [] } = scenario;
+  if (zones.length > 0 || clients.length > 0) {
+    throw invalidArgument(
+      `Scenario ${name} uses zones or named clients, which the Cassandra engine does not support. Run it on Fulcrum.`,
+    );
+  }
   const foreign = steps.map(({ action }) => action.kind).filter((kind) => !CASSANDRA_ACTIONS.includes(kind));
   if (foreign.length > 0) {
     const asked = [...new Set(foreign)].join(', ');

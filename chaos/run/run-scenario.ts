@@ -1,4 +1,5 @@
 /** Runs a scenario on a new cluster: workload and faults, then healing, convergence and all checkers. */
+import { nodesMatching } from '../../cluster/node-selection.js';
 import type { Client } from '../../src/client/client.js';
 import type { Level } from '../../src/core/level.js';
 import { checkOptions, type OptionNames } from '../../src/core/option-names.js';
@@ -84,8 +85,9 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   assertScenarioSupported(engine, scenario);
   policiesOn(engine, [policy]);
   watcher?.phase('starting', []);
-  const { nodes, replicas } = scenario;
-  const cluster = await startSubject({ engine, policy, toxiproxy }, { nodes, replicas });
+  const { nodes, replicas, zones = [], zoneLatency } = scenario;
+  const zoned = zones.length === 0 ? {} : { zones, zoneLatency };
+  const cluster = await startSubject({ engine, policy, toxiproxy }, { nodes, replicas, ...zoned });
   try {
     return await runOn(cluster, await pinnedClients(cluster), scenario, options);
   } finally {
@@ -93,11 +95,14 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   }
 }
 
-/** Returns one client per node, each connected only to that node. */
+/** Returns one client per node, each in that node's zone and connected only to that node. */
 export async function pinnedClients(cluster: SystemUnderTest): Promise<Map<string, Client>> {
   const clients = new Map<string, Client>();
-  for (const { id, address } of cluster.nodes) {
-    clients.set(id, await cluster.connect({ nodes: [address], discover: false, name: `at-${id}` }));
+  for (const { id, address, zone } of cluster.nodes) {
+    clients.set(
+      id,
+      await cluster.connect({ nodes: [address], discover: false, name: `at-${id}`, ...(zone && { zone }) }),
+    );
   }
   return clients;
 }
@@ -108,15 +113,16 @@ async function runOn(
   scenario: Scenario,
   { engine = 'fulcrum', policy, seed, pauseMs = PAUSE_MS, watcher }: RunOptions,
 ): Promise<RunResult> {
-  const { replicas, steps, seconds, late } = scenario;
+  const { replicas, steps, seconds } = scenario;
   const history: HistoryEvent[] = [];
   const workloads = scenario.workloads.map((name) => WORKLOADS[name]({ levels: LEVELS, timeoutMs: CALL_TIMEOUT_MS }));
   const keys = workloads.flatMap((workload) => workload.keys);
   const player = new StepPlayer(cluster, (span, what) => watcher?.span(span, what));
   const any = await cluster.connect({ name: 'any' });
+  const clients = new Map([...pinned, ['any', any]]);
+  for (const client of scenario.clients ?? []) clients.set(client.name, await cluster.connect(client));
   watcher?.phase('running', history);
   const startMs = historyTimeMs();
-  const clients = new Map([...pinned, ['any', any]]);
   const callers = new Callers({ clients, workloads, seed, pauseMs, into: history });
   try {
     await player.play(steps, seconds * 1_000);
@@ -127,6 +133,7 @@ async function runOn(
   watcher?.phase('healing', history);
   await cluster.heal();
   watcher?.phase('converging', history);
+  const late = scenario.late?.flatMap((name) => nodesMatching(cluster.nodes, name).map(({ id }) => id));
   // Connect to each node again, because nodes may have joined or left during the run.
   const present = await pinnedClients(cluster);
   if (engine === 'cassandra') await repair(keys, any);

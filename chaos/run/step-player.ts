@@ -1,5 +1,6 @@
 /** Executes a scenario's steps on schedule, and records when each fault was confirmed and healed. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { selectNodes } from '../../cluster/node-selection.js';
 import { messageOf } from '../../src/core/errors.js';
 import { ChaosCluster } from '../chaos-cluster.js';
 import { loseDisk, rollbackDisk } from '../faults/disk-losses.js';
@@ -169,9 +170,10 @@ async function change(cluster: ChaosCluster, action: Action): Promise<unknown> {
     case 'policy':
       return cluster.changePolicy(action.policy, IN_TIME);
     case 'add':
-      return cluster.add(IN_TIME);
+      return cluster.add({ ...IN_TIME, zone: action.zone });
     case 'remove':
-      return cluster.remove(action.node, IN_TIME);
+      for (const { id } of selectNodes(cluster.nodes, action.node)) await cluster.remove(id, IN_TIME);
+      return undefined;
     case 'replace':
       // Erase the disk unconditionally, skipping the safety checks of the `replace` command.
       await loseDisk(cluster, action.node).inject();

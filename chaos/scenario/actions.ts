@@ -1,4 +1,5 @@
 /** The actions of the scenario language and their syntax. */
+import { NAME_PATTERN } from '../../src/core/cluster-file/schema.js';
 import { capAdvice, POLICIES, policyNamed, type Policy } from '../../src/core/policy.js';
 
 export type Action =
@@ -22,14 +23,16 @@ export type Action =
   | { readonly kind: 'skew'; readonly node: string; readonly offsetMs: number }
   | { readonly kind: 'drift'; readonly node: string; readonly ppm: number }
   | { readonly kind: 'policy'; readonly policy: Policy }
-  | { readonly kind: 'add' | 'heal' };
+  | { readonly kind: 'add'; readonly zone?: string }
+  | { readonly kind: 'heal' };
 
 /** Parses one argument. Returns undefined if it is invalid. */
 type Field = (word: string) => string | number | undefined;
 
-const node: Field = (word) => (/^n[1-9]\d*$/.test(word) ? word : undefined);
-/** Parses one end of a network link: a node id, `clients`, or `*` for every node. */
-const party: Field = (word) => (['clients', '*'].includes(word) ? word : node(word));
+/** Parses the name of a node or zone. Whether it exists is checked once the whole file has been read. */
+const node: Field = (word) => (new RegExp(NAME_PATTERN).test(word) ? word : undefined);
+/** Parses one end of a network link: a node, a zone, a client, `clients`, or `*` for every node. */
+const party: Field = (word) => (word === '*' ? word : node(word));
 const time: Field = (word) => durationMs(word);
 const offset: Field = (word) => {
   const ms = /^[+-]/.test(word) ? durationMs(word.slice(1)) : undefined;
@@ -57,7 +60,7 @@ const WORDS: Readonly<Record<Action['kind'], Word>> = {
   kill: { usage: 'kill n1', fields: { node } },
   pause: { usage: 'pause n1', fields: { node } },
   restart: { usage: 'restart n1', fields: { node } },
-  add: { usage: 'add', fields: {} },
+  add: { usage: 'add [ZONE]', fields: { zone: node } },
   remove: { usage: 'remove n1', fields: { node } },
   replace: { usage: 'replace n1', fields: { node } },
   'stall-disk': { usage: 'stall-disk n1', fields: { node } },
@@ -100,6 +103,7 @@ export function readAction(words: readonly string[]): Action | string {
     return `there is no action ${JSON.stringify(first)}. The actions are ${Object.keys(WORDS).join(', ')}`;
   }
   const kind = first as Action['kind'];
+  if (kind === 'add' && rest.length === 0) return { kind };
   const fields = Object.entries(word.fields);
   const given = fieldWords(kind, rest);
   const values = fields.map(([name, read], index) => [name, read(given[index] ?? '')] as const);

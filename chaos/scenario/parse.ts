@@ -1,9 +1,13 @@
 /** Parses scenario files, which have one directive per line. See "Scenario files" in docs/chaos.md for the format. */
+import { plannedNodes } from '../../cluster/planned-topology.js';
+import { checkZones } from '../../cluster/planned-zones.js';
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import { capAdvice, POLICIES, POLICY_DEFAULT, policyNamed, type Policy } from '../../src/core/policy.js';
-import { parsePartition } from '../faults/partition-expression.js';
+import { Parties, type NamedClient } from '../parties.js';
 import { isWorkload, WORKLOADS, type WorkloadName } from '../workloads.js';
-import { durationMs, isInstant, readAction, type Action } from './actions.js';
+import { parseZoneLatency } from '../zone-latency.js';
+import { durationMs, isInstant, readAction } from './actions.js';
+import { actionProblem, clientProblem, nodeProblem, nodesOfRun, problemOf } from './names.js';
 import type { Scenario, Step } from './scenario.js';
 
 const NODES_MAX = 9;
@@ -11,12 +15,16 @@ const SECONDS_MAX = 3_600;
 const REPEATS_MAX = 1_000;
 const STEPS_MAX = 100_000;
 const ADDED_MAX = 100;
+const CLIENTS_MAX = 20;
 const LINE_LENGTH_MAX = 4_096;
 
 interface Draft {
   title: string;
   about: string[];
-  nodes: number;
+  nodes: number | undefined;
+  zones: { readonly names: readonly string[]; readonly line: number } | undefined;
+  zoneLatency: { readonly setting: string; readonly line: number } | undefined;
+  clients: (NamedClient & { readonly line: number })[];
   replicas: number | undefined;
   policies: Policy[];
   late: { readonly nodes: readonly string[]; readonly line: number };
@@ -47,6 +55,25 @@ const HEADS: Readonly<Record<string, Read>> = {
     return undefined;
   },
   nodes: number('nodes', NODES_MAX),
+  zones: (draft, words, line) => {
+    const names = words.join(' ').match(/[^ ,]+/g) ?? [];
+    draft.zones = { names, line };
+    if (names.length === 0 || names.length > NODES_MAX)
+      return `"zones" takes 1 to ${NODES_MAX} names, such as eu us ap`;
+    return problemOf(() => checkZones(names));
+  },
+  'zone-latency': (draft, words, line) => {
+    if (draft.zoneLatency !== undefined) return '"zone-latency" is set twice: put all times on one line';
+    draft.zoneLatency = { setting: words.join(' '), line };
+    return undefined;
+  },
+  client: (draft, words, line) => {
+    const [name = '', keyword, zone] = words;
+    if (words.length !== (keyword === 'in' ? 3 : 1)) return 'invalid "client" line. Usage: client app1 [in ZONE]';
+    if (draft.clients.some((client) => client.name === name)) return `client ${name} is declared twice`;
+    draft.clients.push({ name, zone, line });
+    return draft.clients.length > CLIENTS_MAX ? `the scenario has more than ${CLIENTS_MAX} clients` : undefined;
+  },
   replicas: number('replicas', NODES_MAX),
   seconds: number('seconds', SECONDS_MAX),
   policy: (draft, words) => {
@@ -115,7 +142,10 @@ export function parseScenario(name: string, text: string, file = name): Required
   const draft: Draft = {
     title: '',
     about: [],
-    nodes: 3,
+    nodes: undefined,
+    zones: undefined,
+    zoneLatency: undefined,
+    clients: [],
     replicas: undefined,
     policies: [POLICY_DEFAULT],
     late: { nodes: [], line: 1 },
@@ -142,7 +172,8 @@ export function parseScenario(name: string, text: string, file = name): Required
 }
 
 function finished(name: string, draft: Draft, file: string): Required<Scenario> {
-  const { title, about, nodes, policies, workloads, seconds, steps } = draft;
+  const { title, about, policies, workloads, seconds, steps } = draft;
+  const nodes = plannedNodes(undefined, { nodes: draft.nodes, zones: draft.zones?.names });
   const { replicas = Math.min(3, nodes) } = draft;
   if (title === '') throw refusal(file, 1, 'the scenario has no title');
   if (workloads.length === 0) throw refusal(file, 1, 'the scenario has no workload');
@@ -151,36 +182,34 @@ function finished(name: string, draft: Draft, file: string): Required<Scenario> 
     throw refusal(file, 1, `the scenario asks for ${replicas} replicas but has only ${nodes} nodes`);
   const added = steps.filter(({ action }) => action.kind === 'add').length;
   if (added > ADDED_MAX) throw refusal(file, 1, `the scenario adds more than ${ADDED_MAX} nodes`);
-  const names = Array.from({ length: nodes + added }, (_, index) => `n${index + 1}`);
-  const late = draft.late.nodes;
-  const unknown = late.find((one) => !names.includes(one));
-  if (unknown !== undefined)
-    throw refusal(file, draft.late.line, `there is no node ${unknown}, only ${names.join(', ')}`);
-  for (const [index, { line, atMs, action }] of steps.entries()) {
-    const isRepeat = action === steps[index - 1]?.action;
-    const problem = (isRepeat ? undefined : actionProblem(action, names)) ?? timeProblem(atMs, seconds);
+  const ordered = [...steps].sort((a, b) => a.atMs - b.atMs);
+  const zones = draft.zones?.names ?? [];
+  const clients = draft.clients.map(({ line: _line, ...client }) => client);
+  const parties = new Parties(nodesOfRun(nodes, zones, ordered), clients);
+  for (const [line, problem] of lineProblems(draft, nodes, parties)) {
     if (problem !== undefined) throw refusal(file, line, problem);
   }
-  const ordered = [...steps].sort((a, b) => a.atMs - b.atMs);
-  return { name, title, about: about.join(' '), nodes, replicas, policies, late, workloads, seconds, steps: ordered };
+  const cluster = { nodes, replicas, zones, zoneLatency: draft.zoneLatency?.setting ?? '0', clients };
+  const late = draft.late.nodes;
+  return { name, title, about: about.join(' '), ...cluster, policies, late, workloads, seconds, steps: ordered };
+}
+
+/** Checks the lines that depend on other lines. Yields each line's number with its problem, if it has one. */
+function* lineProblems(draft: Draft, nodes: number, parties: Parties): Generator<[number, string | undefined]> {
+  const { zones, zoneLatency, clients, late, steps, seconds } = draft;
+  if (zones !== undefined) yield [zones.line, problemOf(() => checkZones(zones.names, nodes))];
+  if (zoneLatency !== undefined)
+    yield [zoneLatency.line, problemOf(() => parseZoneLatency(zoneLatency.setting, parties.zones))];
+  for (const client of clients) yield [client.line, clientProblem(client, parties)];
+  for (const name of late.nodes) yield [late.line, nodeProblem(name, parties)];
+  for (const [index, { line, atMs, action }] of steps.entries()) {
+    const isRepeat = action === steps[index - 1]?.action;
+    yield [line, (isRepeat ? undefined : actionProblem(action, parties)) ?? timeProblem(atMs, seconds)];
+  }
 }
 
 function timeProblem(atMs: number, seconds: number): string | undefined {
   return atMs > seconds * 1_000 ? `the step begins after the end of the run, which is at ${seconds}s` : undefined;
-}
-
-function actionProblem(action: Action, nodes: readonly string[]): string | undefined {
-  if (action.kind === 'partition') {
-    try {
-      parsePartition(action.expression, { nodes, clients: 'clients' });
-      return undefined;
-    } catch (error) {
-      return (error as Error).message;
-    }
-  }
-  const named = 'node' in action ? [action.node] : 'from' in action ? [action.from, action.to] : [];
-  const unknown = named.find((one) => !nodes.includes(one) && one !== 'clients' && one !== '*');
-  return unknown === undefined ? undefined : `there is no node ${unknown}, only ${nodes.join(', ')}`;
 }
 
 function refusal(file: string, line: number, problem: string): FulcrumError {

@@ -1,5 +1,6 @@
 /** The types of a parsed scenario. */
 import type { Policy } from '../../src/core/policy.js';
+import type { NamedClient } from '../parties.js';
 import type { WorkloadName } from '../workloads.js';
 import type { Action } from './actions.js';
 
@@ -9,6 +10,12 @@ export interface Scenario {
   readonly title: string;
   readonly about: string;
   readonly nodes: number;
+  /** The zones, to which the nodes are assigned round-robin. */
+  readonly zones?: readonly string[];
+  /** Round-trip times between the zones, such as `60ms,eu:us=80ms`. */
+  readonly zoneLatency?: string;
+  /** Additional clients that run the workloads and that faults can name. */
+  readonly clients?: readonly NamedClient[];
   /** The replication factor. */
   readonly replicas: number;
   /** The policies to run the scenario under, one at a time, unless the user selects one. */

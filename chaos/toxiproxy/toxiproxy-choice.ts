@@ -22,6 +22,8 @@ export interface ChosenToxiproxy {
 interface ChoiceOptions extends ProcessOptions {
   /** Forces the installed or the embedded Toxiproxy server instead of selecting one automatically. */
   readonly use?: Exclude<ToxiproxyKind, 'given'> | undefined;
+  /** Leaves toxiproxy-server on the PATH out of the automatic selection. */
+  readonly preferEmbedded?: boolean | undefined;
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
 }
 
@@ -31,7 +33,8 @@ export async function chooseToxiproxy(options: ChoiceOptions): Promise<ChosenTox
   if (use === undefined && given !== undefined && given !== '') {
     return { kind: 'given', url: loopbackUrl(given), process: undefined };
   }
-  const program = use === 'embedded' ? undefined : installedToxiproxy(env['PATH']);
+  const isEmbedded = use === undefined ? options.preferEmbedded === true : use === 'embedded';
+  const program = isEmbedded ? undefined : installedToxiproxy(env['PATH']);
   if (program === undefined && use === 'installed') {
     throw invalidArgument('There is no toxiproxy-server on the PATH.');
   }

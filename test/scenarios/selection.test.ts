@@ -11,6 +11,7 @@ const SELECTION: readonly { readonly name: string; readonly policy: Policy; read
   { name: 'split-brain', policy: 'PA/EL', seconds: 14 },
   { name: 'clock-ahead', policy: 'PC/EC', seconds: 10 },
   { name: 'power-cut', policy: 'PC/EC', seconds: 10 },
+  { name: 'zone-outage', policy: 'PC/EC', seconds: 14 },
 ];
 
 for (const { name, policy, seconds } of SELECTION) {

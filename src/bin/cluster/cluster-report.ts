@@ -27,6 +27,7 @@ export async function buildClusterReport(
     );
   const rows = nodes.map((node) => ({
     id: node.id,
+    zone: node.zone,
     address: clientAddress(node),
     http: node.http,
     pid: pids.get(node.id) ?? 0,
@@ -56,6 +57,14 @@ export function policyStatusFromReport({
 }
 
 export function nodeTable({ nodes }: ClusterReport, { style }: Output): string {
-  const rows = nodes.map(({ id, address, http, pid, folder }) => [id, address, http, String(pid), shortPath(folder)]);
-  return textTable(['node', 'gRPC', 'HTTP', 'pid', 'data'], rows, style);
+  const ifZoned = (cell = ''): string[] => (nodes.some(({ zone }) => zone !== undefined) ? [cell] : []);
+  const rows = nodes.map(({ id, zone, address, http, pid, folder }) => [
+    id,
+    ...ifZoned(zone),
+    address,
+    http,
+    String(pid),
+    shortPath(folder),
+  ]);
+  return textTable(['node', ...ifZoned('zone'), 'gRPC', 'HTTP', 'pid', 'data'], rows, style);
 }

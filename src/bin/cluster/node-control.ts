@@ -15,7 +15,6 @@ import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
 import { retryableRefusal } from '../../core/errors.js';
 import type { ClusterOptions } from '../arguments.js';
-import type { Output } from '../terminal/output.js';
 import { locateCluster } from './locate-cluster.js';
 
 interface Found {
@@ -28,10 +27,6 @@ export async function findNode(id: string, options: ClusterOptions): Promise<Fou
   const cluster = await locateCluster(options);
   const node = nodeNamed(cluster.topology, id);
   return { cluster, node, run: runningNode(folderOf(cluster, node)) };
-}
-
-export function notRunning(id: string, output: Output): void {
-  output.result({ node: id, pid: null, state: 'down', changed: false }, `${id} is not running`);
 }
 
 /**

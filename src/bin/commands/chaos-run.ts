@@ -46,6 +46,9 @@ A scenario file has one directive per line (explanations on the right):
   policy PC/EC PA/EL                      one run per policy; "each" runs all four
   workload register counters              register, counters, deletes, sessions, latency
   nodes 3
+  zones eu us ap                          actions can name a zone in place of a node
+  zone-latency 60ms eu:us=80ms            round trips between zones, or "typical"
+  client app1 in eu                       a client that network actions can name
   seconds 60                              --seconds scales all times
   at 10s for 20s  partition n1 | n2 n3    without "for", lasts until "heal" or the end
   from 35s to 50s every 4s for 1s  pause n2

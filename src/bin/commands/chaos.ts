@@ -1,46 +1,32 @@
 /** `fulcrum chaos`: injects and removes faults in a running local cluster. */
-import { InvalidArgumentError, type Command } from 'commander';
+import type { Command } from 'commander';
 import { ChaosControls } from '../../../chaos/chaos-controls.js';
-import { readChaosFile, type ChaosFile } from '../../../chaos/chaos-file.js';
+import { attachNetwork, readChaosFile, type ChaosFile } from '../../../chaos/chaos-file.js';
 import { healthText, nodeHealth } from '../../../chaos/faults/node-faults.js';
-import { Network, toxicText, type PlacedToxic } from '../../../chaos/network.js';
+import { toxicText, type Network, type PlacedToxic } from '../../../chaos/network.js';
 import { healAllFaults } from '../../../chaos/heal-cluster.js';
-import { pauseProcess, resumeProcess } from '../../../cluster/processes/signals.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
-import { setClock, setDisk } from '../../adapters/grpc/admin/chaos-client.js';
-import { nodeNamed } from '../../core/cluster-file/topology.js';
-import { invalidArgument, permanentRefusal } from '../../core/errors.js';
-import type { ChaosState, DiskFault } from '../../ports/chaos.js';
-import type { Credentials } from '../../ports/tls.js';
-import {
-  addCluster,
-  addNode,
-  parseDuration,
-  parseDurationOrZero,
-  wholeNumber,
-  type ClusterOptions,
-} from '../arguments.js';
+import { permanentRefusal } from '../../core/errors.js';
+import { addCluster, parseDurationOrZero, wholeNumber, type ClusterOptions } from '../arguments.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
-import { findNode } from '../cluster/node-control.js';
+import { zoneLatencyLines, zoneLatencyOf } from '../cluster/zone-latency-report.js';
 import { processesOf } from '../console/node-faults.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
+import { addClockAndDiskFaults, addProcessFaults } from './chaos-nodes.js';
 import { addRuns } from './chaos-run.js';
-import { killNode } from './kill.js';
 
 const KB_PER_SECOND_MAX = 10_000_000;
-const PPM_OF_PERCENT = 10_000;
 
 interface LatencyOptions extends ClusterOptions {
   /** Maximum variation of the delay, in milliseconds. */
   readonly jitter?: number | undefined;
 }
 
-interface SkewOptions extends ClusterOptions {
-  /** Clock drift in parts per million; a positive value makes the clock run fast. */
-  readonly drift?: number | undefined;
+interface ClientOptions extends ClusterOptions {
+  readonly zone?: string | undefined;
 }
 
 const EXPRESSIONS = `
@@ -50,7 +36,9 @@ Expressions (combine several with commas):
   isolate n2     block all traffic between n2 and the other nodes
   bridge n3      split the other nodes into two halves that both reach n3
   ring           every node reaches only its two neighbours
-Use \`clients\` for all clients: clients > n1`;
+A zone stands for its nodes: eu | us ap
+Use \`clients\` for all clients: clients > n1
+Or name single clients (see \`chaos client\`): app1 n1 | app2 n2 n3`;
 
 export function setup(chaos: Command): void {
   chaos
@@ -60,6 +48,11 @@ export function setup(chaos: Command): void {
       example('up --chaos --detach', 'chaos partition "n1 | n2 n3"', 'chaos heal', 'chaos run split-brain'),
     );
   addNetworkFaults(chaos);
+  addCluster(chaos.command('client').argument('<name>', 'name of the application in faults, such as app1'))
+    .description('give an application its own node addresses, so that network faults can name it')
+    .option('--zone <zone>', "the application's zone (default: the first zone)")
+    .addHelpText('after', example('chaos client app1', 'chaos client app2 --zone us --json'))
+    .action(perform(nameClient));
   addProcessFaults(chaos);
   addCluster(chaos.command('heal'))
     .description('remove all faults: restore the network, resume and restart nodes, reset clocks and disks')
@@ -116,65 +109,8 @@ function addNetworkFaults(chaos: Command): void {
 }
 
 function addDirection(command: Command): Command {
-  const sender = 'sender: a node ID, `clients` for all clients, or `*` for all nodes';
-  return addCluster(
-    command
-      .argument('<from>', sender)
-      .argument('<to>', 'receiver: a node ID, `clients` for all clients, or `*` for all nodes'),
-  );
-}
-
-function addProcessFaults(chaos: Command): void {
-  const add = (name: string, about: string, action: typeof killNode): void => {
-    addNode(chaos.command(name))
-      .description(about)
-      .addHelpText('after', example(`chaos ${name} n2`, `chaos ${name} n2 --json`))
-      .action(perform(action));
-  };
-  add('kill', 'kill a node with SIGKILL to simulate a crash', killNode);
-  add('pause', 'pause a node with SIGSTOP; its connections stay open but it does not respond', pauseNode);
-  add('resume', 'resume a paused node', resumeNode);
-}
-
-function addClockAndDiskFaults(chaos: Command): void {
-  addNode(chaos.command('skew'))
-    .argument('<offset>', 'clock offset, such as +1h or -500ms; 0 resets it', parseOffset)
-    .description("offset a node's wall clock; its monotonic clock is unaffected")
-    .option('--drift <percent>', 'make the clock run fast or slow, such as 5% or -1%', parseDrift)
-    .addHelpText('after', example('chaos skew n2 +1h', 'chaos skew n2 0 --drift 5%', 'chaos skew n2 0 --json'))
-    .action(
-      perform((id: string, offsetMs: number, options: SkewOptions, output: Output) =>
-        changeClockOrDisk(id, options, output, (address, credentials) =>
-          setClock(address, { offsetMs, driftPpm: options.drift ?? 0 }, credentials),
-        ),
-      ),
-    );
-  addNode(chaos.command('disk'))
-    .argument('<state>', 'disk state: "stalled", "healthy", or a delay per write such as 200ms', parseDisk)
-    .description("stall or slow a node's disk; delayed writes stay in memory, unacknowledged")
-    .addHelpText('after', example('chaos disk n2 stalled', 'chaos disk n2 200ms', 'chaos disk n2 healthy --json'))
-    .action(
-      perform((id: string, fault: DiskFault, options: ClusterOptions, output: Output) =>
-        changeClockOrDisk(id, options, output, (address, credentials) => setDisk(address, fault, credentials)),
-      ),
-    );
-}
-
-function parseOffset(text: string): number {
-  if (/^[+-]?0(ms|s)?$/.test(text)) return 0;
-  const ms = parseDuration(text.replace(/^[+-]/, ''));
-  return text.startsWith('-') ? -ms : ms;
-}
-
-function parseDrift(text: string): number {
-  const percent = Number(/^([+-]?\d+(?:\.\d+)?)%?$/.exec(text)?.[1]);
-  if (Number.isFinite(percent) && Math.abs(percent) <= 100) return percent * PPM_OF_PERCENT;
-  throw new InvalidArgumentError('The clock drift must be a percentage such as 5% or -1%.');
-}
-
-function parseDisk(text: string): DiskFault {
-  const stalled = text === 'stalled';
-  return { stalled, writeDelayMs: stalled || text === 'healthy' ? 0 : parseDuration(text) };
+  const sender = 'sender: a node ID, a zone, a named client, `clients` for all clients, or `*` for all nodes';
+  return addCluster(command.argument('<from>', sender).argument('<to>', 'receiver, in the same form as the sender'));
 }
 
 /** Applies a network change and prints the active network faults. */
@@ -184,15 +120,10 @@ async function changeNetwork(
   change: (controls: ChaosControls) => Promise<void>,
 ): Promise<void> {
   const cluster = await locateCluster(options);
-  const { name, nodes: targets } = cluster.topology;
-  const network = await networkOf(cluster);
-  if (network === undefined) {
-    const message = `Cluster ${name} runs without proxies, so network faults cannot be injected. Restart it with proxies: npx fulcrum down && npx fulcrum up --chaos`;
-    throw permanentRefusal('UNAVAILABLE', message);
-  }
+  const network = await requireNetwork(cluster);
   await change(
     new ChaosControls({
-      targets,
+      targets: cluster.topology.nodes,
       processes: processesOf(cluster),
       network,
       credentials: await clientCredentials(cluster),
@@ -202,39 +133,26 @@ async function changeNetwork(
   output.result({ faults }, faultTable(faults, output));
 }
 
-/** Attaches to the cluster's proxies. Returns undefined if the cluster has none. */
-async function networkOf(cluster: ClusterFile): Promise<Network | undefined> {
-  const file = readChaosFile(cluster);
-  return file === undefined ? undefined : Network.attach(file.url, cluster.topology);
+async function requireNetwork(cluster: ClusterFile): Promise<Network> {
+  const network = await attachNetwork(cluster);
+  if (network !== undefined) return network;
+  const message = `Cluster ${cluster.topology.name} runs without proxies, so network faults cannot be injected. Restart it with proxies: npx fulcrum down && npx fulcrum up --chaos`;
+  throw permanentRefusal('UNAVAILABLE', message);
 }
 
-async function pauseNode(id: string, options: ClusterOptions, output: Output): Promise<void> {
-  const pid = await pidOf(id, options);
-  await pauseProcess(pid);
-  output.result({ node: id, pid, state: 'paused' }, `${id} paused (pid ${pid})`);
-}
-
-async function resumeNode(id: string, options: ClusterOptions, output: Output): Promise<void> {
-  const pid = await pidOf(id, options);
-  await resumeProcess(pid);
-  output.result({ node: id, pid, state: 'running' }, `${id} resumed (pid ${pid})`);
-}
-
-async function pidOf(id: string, options: ClusterOptions): Promise<number> {
-  const { run } = await findNode(id, options);
-  if (run !== undefined) return run.pid;
-  throw invalidArgument(`Node ${id} is not running. Start it with: npx fulcrum restart ${id}`);
-}
-
-async function changeClockOrDisk(
-  id: string,
-  options: ClusterOptions,
-  output: Output,
-  change: (address: string, credentials: Credentials | undefined) => Promise<ChaosState>,
-): Promise<void> {
-  const cluster = await locateCluster(options);
-  const state = await change(nodeNamed(cluster.topology, id).address, await clientCredentials(cluster));
-  output.result(state, `${id}: ${healthText(state) ?? 'clock and disk are healthy'}`);
+/** Creates a named client's proxies, unless they exist, and prints the options with which to connect to them. */
+async function nameClient(name: string, options: ClientOptions, output: Output): Promise<void> {
+  const before = await requireNetwork(await locateCluster(options));
+  const network = await before.withClient({ name, zone: options.zone });
+  const nodes = network.nodes.map((id) => network.address(name, id));
+  const connectOptions = { name, zone: network.zoneOf(name), nodes, discover: false };
+  output.result(
+    connectOptions,
+    `Network faults can name ${name} until the cluster stops. Connect the application with:`,
+    `  connect(${JSON.stringify(connectOptions)})`,
+    "Keep discovery off: the addresses that nodes advertise bypass this client's proxies.",
+    'After adding a node, repeat this command for its address.',
+  );
 }
 
 /** Removes all faults, resumes paused nodes and restarts stopped ones. */
@@ -242,7 +160,7 @@ async function heal(options: ClusterOptions, output: Output): Promise<void> {
   const cluster = await locateCluster(options);
   const processes = processesOf(cluster);
   const { nodes, name } = cluster.topology;
-  const network = await networkOf(cluster);
+  const network = await attachNetwork(cluster);
   const faults = (await network?.toxics()) ?? [];
   const resumed = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'paused');
   const started = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'down');
@@ -261,26 +179,35 @@ async function status(options: ClusterOptions, output: Output): Promise<void> {
   const processes = processesOf(cluster);
   const { name, nodes } = cluster.topology;
   const file = readChaosFile(cluster);
-  const faults = (await (await networkOf(cluster))?.toxics()) ?? [];
+  const network = await attachNetwork(cluster);
+  const faults = (await network?.toxics()) ?? [];
+  const clients = network?.parties.clients.map((one) => ({ name: one.name, zone: network.zoneOf(one.name) })) ?? [];
+  const zoneLatency = zoneLatencyOf(network);
   const credentials = await clientCredentials(cluster);
   const states = await Promise.all(
-    nodes.map(async ({ id, address }) => {
+    nodes.map(async ({ id, zone, address }) => {
       const state = processes.state(id);
       const health = state === 'running' ? await nodeHealth(address, credentials).catch(() => undefined) : undefined;
-      return { id, state, inside: (health === undefined ? undefined : healthText(health)) ?? null };
+      return { id, zone, state, inside: (health === undefined ? undefined : healthText(health)) ?? null };
     }),
   );
   const toxiproxy = file === undefined ? null : { kind: file.kind, url: file.url };
   const { style } = output;
   output.result(
-    { name, toxiproxy, nodes: states, faults },
+    { name, toxiproxy, nodes: states, clients, zoneLatency, faults },
     `${style.bold(name)}  ${describeProxies(toxiproxy)}`,
-    ...states.map(({ id, state, inside }) => {
+    ...states.map(({ id, zone, state, inside }) => {
       const shown = state === 'running' ? state : style.bad(state);
-      return `  ${id} ${shown}${inside === null ? '' : `, ${style.bad(inside)}`}`;
+      return `  ${withZone(id, zone)} ${shown}${inside === null ? '' : `, ${style.bad(inside)}`}`;
     }),
+    ...clients.map((client) => `  client ${withZone(client.name, client.zone)}`),
+    ...(zoneLatency === undefined ? [] : zoneLatencyLines(zoneLatency)),
     faultTable(faults, output),
   );
+}
+
+function withZone(name: string, zone: string | undefined): string {
+  return zone === undefined ? name : `${name} (${zone})`;
 }
 
 function describeProxies(toxiproxy: Pick<ChaosFile, 'kind' | 'url'> | null): string {

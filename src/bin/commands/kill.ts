@@ -1,17 +1,23 @@
 import type { Command } from 'commander';
 import { killAndWait } from '../../../cluster/processes/signals.js';
-import { addNode, type ClusterOptions } from '../arguments.js';
-import { findNode, notRunning } from '../cluster/node-control.js';
+import type { ClusterOptions } from '../arguments.js';
+import { addNodeOrZone, findNodes, forEachNode, notRunning } from '../cluster/node-or-zone.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
 export function setup(command: Command): void {
-  addNode(command).addHelpText('after', example('kill n2', 'kill n2 --json')).action(perform(killNode));
+  addNodeOrZone(command)
+    .addHelpText('after', example('kill n2', 'kill eu', 'kill n2 --json'))
+    .action(perform(killNode));
 }
 
-export async function killNode(id: string, options: ClusterOptions, output: Output): Promise<void> {
-  const { run } = await findNode(id, options);
-  if (run === undefined) return notRunning(id, output);
-  await killAndWait(run);
-  output.result({ node: id, pid: run.pid, state: 'down', changed: true }, `${id} killed (pid ${run.pid})`);
+export async function killNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
+  await forEachNode(await findNodes(name, options), output, async ({ id }, run) => {
+    if (run === undefined) return notRunning(id);
+    await killAndWait(run);
+    return {
+      document: { node: id, pid: run.pid, state: 'down', changed: true },
+      line: `${id} killed (pid ${run.pid})`,
+    };
+  });
 }

@@ -1,22 +1,28 @@
 import type { Command } from 'commander';
 import { awaitLinks } from '../../../cluster/processes/readiness.js';
 import { stopProcess } from '../../../cluster/processes/signals.js';
-import { addNode, type ClusterOptions } from '../arguments.js';
-import { findNode, startLocalNode } from '../cluster/node-control.js';
+import type { ClusterOptions } from '../arguments.js';
+import { startLocalNode } from '../cluster/node-control.js';
+import { addNodeOrZone, findNodes, forEachNode } from '../cluster/node-or-zone.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
 export function setup(command: Command): void {
-  addNode(command).addHelpText('after', example('restart n2', 'restart n2 --json')).action(perform(restartNode));
+  addNodeOrZone(command)
+    .addHelpText('after', example('restart n2', 'restart eu', 'restart n2 --json'))
+    .action(perform(restartNode));
 }
 
-async function restartNode(id: string, options: ClusterOptions, output: Output): Promise<void> {
-  const { cluster, node, run } = await findNode(id, options);
-  if (run !== undefined) await stopProcess(run);
-  const pid = await startLocalNode(cluster, node);
-  await awaitLinks(cluster.topology.nodes);
-  output.result(
-    { node: id, pid, state: 'up', changed: true, previousPid: run?.pid ?? null },
-    `${id} ${run === undefined ? 'started' : 'restarted'} (pid ${pid})`,
-  );
+async function restartNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
+  const selection = await findNodes(name, options);
+  const { cluster } = selection;
+  await forEachNode(selection, output, async (node, run) => {
+    if (run !== undefined) await stopProcess(run);
+    const pid = await startLocalNode(cluster, node);
+    await awaitLinks(cluster.topology.nodes);
+    return {
+      document: { node: node.id, pid, state: 'up', changed: true, previousPid: run?.pid ?? null },
+      line: `${node.id} ${run === undefined ? 'started' : 'restarted'} (pid ${pid})`,
+    };
+  });
 }

@@ -1,18 +1,24 @@
 import type { Command } from 'commander';
 import { stopProcess } from '../../../cluster/processes/signals.js';
-import { addNode, type ClusterOptions } from '../arguments.js';
-import { findNode, notRunning } from '../cluster/node-control.js';
+import type { ClusterOptions } from '../arguments.js';
+import { addNodeOrZone, findNodes, forEachNode, notRunning } from '../cluster/node-or-zone.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
 export function setup(command: Command): void {
-  addNode(command).addHelpText('after', example('stop n2', 'stop n2 --json')).action(perform(stopNode));
+  addNodeOrZone(command)
+    .addHelpText('after', example('stop n2', 'stop eu', 'stop n2 --json'))
+    .action(perform(stopNode));
 }
 
-async function stopNode(id: string, options: ClusterOptions, output: Output): Promise<void> {
-  const { run } = await findNode(id, options);
-  if (run === undefined) return notRunning(id, output);
-  const clean = await stopProcess(run);
-  const how = clean ? 'stopped' : 'did not stop in time and was killed';
-  output.result({ node: id, pid: run.pid, state: 'down', changed: true, clean }, `${id} ${how} (pid ${run.pid})`);
+async function stopNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
+  await forEachNode(await findNodes(name, options), output, async ({ id }, run) => {
+    if (run === undefined) return notRunning(id);
+    const clean = await stopProcess(run);
+    const how = clean ? 'stopped' : 'did not stop in time and was killed';
+    return {
+      document: { node: id, pid: run.pid, state: 'down', changed: true, clean },
+      line: `${id} ${how} (pid ${run.pid})`,
+    };
+  });
 }

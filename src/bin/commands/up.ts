@@ -5,6 +5,8 @@ import type { Command } from 'commander';
 import { endProxies, readChaosFile, writeChaosFile } from '../../../chaos/chaos-file.js';
 import { requireNodePlatform } from '../../adapters/system/platform.js';
 import { ProxiedLinks } from '../../../chaos/proxied-links.js';
+import { TYPICAL } from '../../../chaos/zone-latency.js';
+import { plannedZoneSettings, readZoneSettings } from '../../../chaos/zone-settings.js';
 import { plannedTopology } from '../../../cluster/planned-topology.js';
 import { Janitor } from '../../../cluster/processes/orphan-cleanup.js';
 import type { NodeChild } from '../../../cluster/processes/node-child.js';
@@ -37,6 +39,7 @@ import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
 import { FOLDER_DEFAULT, servedTls } from '../cluster/locate-cluster.js';
 import { planCluster } from '../cluster/plan-cluster.js';
 import { supervise } from '../cluster/supervisor.js';
+import { zoneLatencyLines, zoneLatencyOf, type ZoneLatencyReport } from '../cluster/zone-latency-report.js';
 import { restorePolicyAfterTour } from '../console/tour-policy-restore.js';
 import { startConsole, type RunningConsole } from '../console/start-console.js';
 import { example, perform } from '../program.js';
@@ -46,6 +49,8 @@ import { setupLine } from './completion.js';
 
 interface UpOptions extends ClusterOptions {
   readonly nodes?: number;
+  readonly zones?: readonly string[];
+  readonly zoneLatency?: string;
   readonly replicas?: number;
   readonly policy?: Policy;
   readonly counterfactuals?: number;
@@ -66,9 +71,25 @@ interface UpOptions extends ClusterOptions {
 
 const port = wholeNumber(1, 65_535);
 
+const ZONES_HELP = `
+Zones:
+  Latency between zones comes from the proxies, so --zones implies --chaos, also
+  with --detach and on later starts. With --direct, zones only place the replicas.
+  The typical round trips are eu:us=80ms, us:ap=120ms, eu:ap=180ms and otherwise 60ms.`;
+
 export function setup(command: Command): void {
   addCluster(command)
-    .option('--nodes <number>', 'number of nodes (default: 3)', wholeNumber(1, NODES_MAX))
+    .option(
+      '--nodes <number>',
+      'number of nodes (default: 3, rounded up to a multiple of the zones)',
+      wholeNumber(1, NODES_MAX),
+    )
+    .option(
+      '--zones <names>',
+      'assign the nodes round-robin to zones, such as eu,us,ap; clients are in the first',
+      (text) => text.split(',').map((zone) => zone.trim()),
+    )
+    .option('--zone-latency <times>', 'round trips between zones, such as 60ms,eu:us=80ms or 0 (default: typical)')
     .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, REPLICAS_MAX))
     .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .option(
@@ -91,28 +112,49 @@ export function setup(command: Command): void {
     .option('--chaos', 'route all connections through proxies for fault injection (set by npm start)')
     .option('--direct', 'override --chaos and use no proxies, as in: npm start -- --direct')
     .option('--detach', 'run the nodes in the background and exit once they are ready')
-    .addHelpText('after', example('up', 'up --nodes 5 --policy PA/EL', 'up --detach --json', 'up --chaos'))
+    .addHelpText('after', ZONES_HELP)
+    .addHelpText(
+      'after',
+      example('up', 'up --nodes 5 --policy PA/EL', 'up --detach --json', 'up --chaos', 'up --zones eu,us,ap'),
+    )
     .action(perform(up));
 }
 
 async function up(asked: UpOptions, output: Output): Promise<void> {
   requireNodePlatform();
+  if (asked.direct === true && asked.zoneLatency !== undefined) {
+    throw invalidArgument(
+      '--zone-latency needs the proxies that --direct turns off. Nothing was started. Remove one of the two options.',
+    );
+  }
   const options = asked.direct === true ? { ...asked, chaos: false } : asked;
   const file = clusterPath(options.folder ?? options.cluster ?? FOLDER_DEFAULT);
   const existing = await readClusterFile(file);
   if (existing !== undefined && runningPids(existing).size > 0) return joinRunning(existing, options, output);
   // Stop any proxies left over from an earlier run, because they still occupy the gRPC ports.
   if (existing !== undefined) await endProxies(existing);
-  if (options.detach === true) return upDetached(file, options, output);
+  const zoned = withZoneLatency(file, options);
+  if (options.detach === true) return upDetached(file, zoned, output);
   // Exit explicitly afterwards: the console may still have requests pending to the stopped nodes.
-  await upInForeground(file, options, output);
+  await upInForeground(file, zoned, output);
   process.exit();
 }
 
+/** Turns on the proxies if the cluster has latency between zones, which `--zones` adds by default. */
+function withZoneLatency(file: string, options: UpOptions): UpOptions {
+  if (options.direct === true) return options;
+  if ((options.zoneLatency ?? readZoneSettings(dirname(file)).latency) !== undefined)
+    return { ...options, chaos: true };
+  return options.zones === undefined ? options : { ...options, chaos: true, zoneLatency: TYPICAL };
+}
+
 async function upDetached(file: string, options: UpOptions, output: Output): Promise<void> {
-  const { cluster, children } = await start(file, options, output);
+  const { cluster, children, links } = await start(file, options, output);
   await restorePolicyAfterTour(cluster, output);
-  const report = await buildClusterReport(cluster, pidsOf(children), options.policy, output);
+  const report = {
+    ...(await buildClusterReport(cluster, pidsOf(children), options.policy, output)),
+    zoneLatency: zoneLatencyOf(links?.network),
+  };
   output.result(report, ...describe(report, output), `  Stop it with   npx fulcrum down${flagFor(cluster)}`);
 }
 
@@ -127,6 +169,7 @@ async function upInForeground(file: string, options: UpOptions, output: Output):
       if (console !== undefined) supervisor.beforeStopping(() => console.close());
       const report = {
         ...(await buildClusterReport(cluster, pidsOf(children), options.policy, output)),
+        zoneLatency: zoneLatencyOf(links?.network),
         ...(console === undefined ? {} : { console: console.url }),
       };
       output.result(
@@ -174,7 +217,12 @@ async function joinRunning(cluster: ClusterFile, options: UpOptions, output: Out
   // Throws if the requested settings differ from the running cluster's.
   plannedTopology(cluster.topology.name, cluster.topology, options, { grpc: [], http: [] });
   const flag = flagFor(cluster);
-  if (options.chaos === true && readChaosFile(cluster) === undefined) {
+  if (options.zoneLatency !== undefined && options.zoneLatency !== readZoneSettings(dirname(cluster.file)).latency) {
+    throw startFailure(
+      `Cluster ${cluster.topology.name} is already running with another zone latency. Stop it first: npx fulcrum down${flag}`,
+    );
+  }
+  if ((options.chaos === true || options.zoneLatency !== undefined) && readChaosFile(cluster) === undefined) {
     throw startFailure(
       `Cluster ${cluster.topology.name} is already running without proxies. Stop it first: npx fulcrum down${flag}`,
     );
@@ -216,7 +264,7 @@ async function start(file: string, options: UpOptions, output: Output, parent?: 
       const { topology, moved } = await planCluster(file, options);
       for (const one of moved) output.note(describeMove(topology, one));
       if (options.chaos === true) refuseOwnProxies(topology);
-      links ??= await linksFor(file, options, parent);
+      links ??= await linksFor(file, topology, options, parent);
       const proxied = await links?.rewire(await withNodesBehindProxies(topology));
       const cluster = await writeClusterFile(file, proxied ?? topology);
       if (links !== undefined) await writeChaosFile(cluster, links.toxiproxy);
@@ -231,14 +279,20 @@ async function start(file: string, options: UpOptions, output: Output, parent?: 
 }
 
 /** Starts the proxies if --chaos is set; otherwise returns undefined. */
-async function linksFor(file: string, options: UpOptions, parent?: Parent): Promise<ProxiedLinks | undefined> {
+async function linksFor(
+  file: string,
+  topology: Topology,
+  options: UpOptions,
+  parent?: Parent,
+): Promise<ProxiedLinks | undefined> {
   if (options.chaos !== true) return undefined;
   const folder = resolve(dirname(file));
+  const zones = plannedZoneSettings(folder, topology, options);
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  return ProxiedLinks.open({ folder, janitor: parent?.janitor });
+  return ProxiedLinks.open({ folder, janitor: parent?.janitor, zones });
 }
 
-function describe(report: ClusterReport, output: Output): string[] {
+function describe(report: ClusterReport & { zoneLatency: ZoneLatencyReport | undefined }, output: Output): string[] {
   const { bold, dim } = output.style;
   const flag = flagFor(report);
   return [
@@ -246,6 +300,7 @@ function describe(report: ClusterReport, output: Output): string[] {
     '',
     nodeTable(report, output),
     '',
+    ...(report.nodes[0]?.zone === undefined ? [] : [...zoneLatencyLines(report.zoneLatency), '']),
     dim('  Try next'),
     `  npx fulcrum put greeting hello --level QUORUM${flag}`,
     `  npx fulcrum get greeting --level ONE${flag}`,

@@ -1,9 +1,10 @@
 import test from 'ava';
 import { parsePartition } from '../../../chaos/faults/partition-expression.js';
+import { Parties } from '../../../chaos/parties.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 
-const three = { nodes: ['n1', 'n2', 'n3'], clients: 'clients' };
-const five = { nodes: ['n1', 'n2', 'n3', 'n4', 'n5'], clients: 'clients' };
+const three = new Parties(['n1', 'n2', 'n3'].map((id) => ({ id })));
+const five = new Parties(['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => ({ id })));
 
 function cuts(expression: string, parties = three): string {
   return parsePartition(expression, parties)
@@ -41,7 +42,7 @@ test('in a ring partition, every node reaches only its two neighbours', (t) => {
 });
 
 test('a node named "ring" is parsed as a node, not as a keyword', (t) => {
-  t.is(cuts('ring | n1', { nodes: ['ring', 'n1'], clients: 'clients' }), 'n1>ring ring>n1');
+  t.is(cuts('ring | n1', new Parties(['ring', 'n1'].map((id) => ({ id })))), 'n1>ring ring>n1');
 });
 
 for (const [expression, expected] of [
@@ -71,5 +72,37 @@ for (const [expression, expected] of [
 }
 
 test('a bridge partition needs at least three nodes', (t) => {
-  t.throws(() => cuts('bridge n1', { nodes: ['n1', 'n2'], clients: 'clients' }), { message: /at least 3 nodes/ });
+  t.throws(() => cuts('bridge n1', new Parties(['n1', 'n2'].map((id) => ({ id })))), { message: /at least 3 nodes/ });
 });
+
+const zoned = new Parties(
+  ['eu', 'us', 'ap', 'eu'].map((zone, index) => ({ id: `n${index + 1}`, zone })),
+  [{ name: 'app1', zone: 'eu' }, { name: 'app2' }],
+);
+
+for (const [expression, same] of [
+  ['eu | us n3', 'n1 n4 | n2 n3'],
+  ['eu > clients', 'n1 n4 > clients'],
+  ['isolate eu', 'n1 n4 | n2 n3'],
+  ['bridge us', 'n1 n4 | n3'],
+] as const) {
+  test(`a zone stands for its nodes in "${expression}"`, (t) => {
+    t.is(cuts(expression, zoned), cuts(same, five));
+  });
+}
+
+test('a named client is cut off from the nodes on the other side only', (t) => {
+  t.is(cuts('app1 n1 | app2 n2', zoned), 'app1>n2 app2>n1 n1>app2 n1>n2 n2>app1 n2>n1');
+});
+
+for (const [expression, message] of [
+  ['eu | n4', /names n4 twice/],
+  ['app1 | app2', /one side must have a node/],
+  ['app1 n1 | clients n2', /already includes app1/],
+  ['isolate app1', /write "app1 \| n1 n2 n3 n4"/],
+  ['app3 | n1', /only n1, n2, n3, n4, eu, us, ap, clients, app1, app2/],
+] as const) {
+  test(`"${expression}" is refused in a cluster with zones and named clients`, (t) => {
+    t.throws(() => cuts(expression, zoned), { code: 'INVALID_ARGUMENT', message });
+  });
+}

@@ -22,7 +22,16 @@ test('scenarios that Cassandra does not support are rejected, naming the unsuppo
     }
   });
   const names = refused.map(({ name }) => name).sort();
-  t.deepEqual(names, ['bridge', 'clock-ahead', 'come-and-go', 'old-disk', 'policy-change', 'power-cut', 'slow-disk']);
+  t.deepEqual(names, [
+    'bridge',
+    'clock-ahead',
+    'come-and-go',
+    'old-disk',
+    'policy-change',
+    'power-cut',
+    'slow-disk',
+    'zone-outage',
+  ]);
   const run = runScenario(scenarios.get('power-cut')!, { engine: 'cassandra', policy: 'PC/EC', seed: 1 });
   await t.throwsAsync(run, { code: 'INVALID_ARGUMENT', message: /uses power-cut/ });
   t.throws(() => assertScenarioSupported('cassandra', scenarios.get('bridge')!), { message: /needs 5 nodes/ });

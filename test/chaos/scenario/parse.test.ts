@@ -128,3 +128,47 @@ test('a scenario with comments may have Windows line endings', (t) => {
   const text = `# a comment\n${HEAD}at 1s pause n1 # another\n`;
   t.deepEqual(parse(text.replaceAll('\n', '\r\n')), parse(text));
 });
+
+test('a scenario can declare zones and clients, and name them in actions', (t) => {
+  const scenario = parse(`${HEAD}
+    at 1s kill eu
+    at 2s latency app1 us 5ms
+    at 3s add us
+    at 4s partition app1 eu | app2 n5
+    zones eu, us
+    zone-latency 10ms eu:us=20ms
+    client app1
+    client app2 in us
+    late us
+  `);
+  t.like(scenario, { nodes: 4, zones: ['eu', 'us'], zoneLatency: '10ms eu:us=20ms', late: ['us'] });
+  t.deepEqual(scenario.clients, [
+    { name: 'app1', zone: undefined },
+    { name: 'app2', zone: 'us' },
+  ]);
+  t.like(
+    scenario.steps.map(({ action }) => action),
+    [{ node: 'eu' }, { from: 'app1', to: 'us' }, { kind: 'add', zone: 'us' }],
+  );
+});
+
+test('errors in zones and clients name their line', (t) => {
+  for (const [text, message] of [
+    ['zones', /:3: "zones" takes 1 to 9 names/],
+    ['zones eu eu', /:3: Zone "eu" is listed twice\. List each zone once\.$/],
+    ['zones a b c\nnodes 2', /:3: 3 zones need at least 3 nodes/],
+    ['zone-latency 5ms', /:3: .*needs a cluster with zones/],
+    ['zones a b\nzone-latency a:c=5ms', /:4: .*no zone c/],
+    ['zones a b\nat 1s kill c', /:4: there is no node c, only n1, n2, n3, n4, a, b/],
+    ['at 1s add eu', /:3: there is no zone eu/],
+    ['client a b', /:3: invalid "client" line/],
+    ['client a in eu', /:3: there is no zone "eu"/],
+    ['client a\nclient a', /:4: client a is declared twice/],
+    ['client n7', /:3: the name n7 has another meaning/],
+    ['client any', /:3: every run has a client called any/],
+    ['client a\nat 1s kill a', /:4: there is no node a/],
+    ['client a\nat 1s resets a clients', /:4: clients connect only to nodes/],
+  ] as const) {
+    t.throws(() => parse(`${HEAD}${text}\nat 9s heal`), { code: 'INVALID_ARGUMENT', message }, text);
+  }
+});

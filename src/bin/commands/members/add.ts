@@ -1,7 +1,6 @@
 /** `fulcrum add`: adds a node and waits for the rebalance. */
 import type { Command } from 'commander';
-import { readChaosFile } from '../../../../chaos/chaos-file.js';
-import { Network } from '../../../../chaos/network.js';
+import { readChaosFile, updateNetwork } from '../../../../chaos/chaos-file.js';
 import { isLocal, LOOPBACK, nextId, withNewNode } from '../../../../cluster/planned-topology.js';
 import { portsForNewNode } from '../../../../cluster/processes/ports.js';
 import { runningNode } from '../../../../cluster/processes/run-file.js';
@@ -69,7 +68,7 @@ async function planned(
   if (removed !== undefined) await stopProcess(removed);
   const proxies = readChaosFile({ file, topology });
   const placed = proxies === undefined ? grown.topology : await withNodesBehindProxies(grown.topology);
-  const network = proxies && (await Network.extend(proxies.url, placed));
+  const network = await updateNetwork({ file, topology: placed });
   const cluster = await writeClusterFile(file, network?.rewire(placed) ?? placed);
   return { cluster, node: nodeNamed(cluster.topology, grown.node.id) };
 }

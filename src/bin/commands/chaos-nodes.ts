@@ -1,0 +1,103 @@
+/** The subcommands of `fulcrum chaos` that inject process, clock and disk faults into a node or zone. */
+import { InvalidArgumentError, type Command } from 'commander';
+import { healthText } from '../../../chaos/faults/node-faults.js';
+import { pauseProcess, resumeProcess } from '../../../cluster/processes/signals.js';
+import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
+import { setClock, setDisk } from '../../adapters/grpc/admin/chaos-client.js';
+import type { ChaosState, DiskFault } from '../../ports/chaos.js';
+import type { Credentials } from '../../ports/tls.js';
+import { parseDuration, type ClusterOptions } from '../arguments.js';
+import { addNodeOrZone, findNodes, findRunningNodes, forEachNode, notRunning } from '../cluster/node-or-zone.js';
+import { example, perform } from '../program.js';
+import type { Output } from '../terminal/output.js';
+import { killNode } from './kill.js';
+
+const PPM_OF_PERCENT = 10_000;
+
+interface SkewOptions extends ClusterOptions {
+  /** Clock drift in parts per million; a positive value makes the clock run fast. */
+  readonly drift?: number | undefined;
+}
+
+export function addProcessFaults(chaos: Command): void {
+  const add = (name: string, about: string, action: typeof killNode): void => {
+    addNodeOrZone(chaos.command(name))
+      .description(about)
+      .addHelpText('after', example(`chaos ${name} n2`, `chaos ${name} eu`, `chaos ${name} n2 --json`))
+      .action(perform(action));
+  };
+  add('kill', 'kill a node with SIGKILL to simulate a crash', killNode);
+  add('pause', 'pause a node with SIGSTOP; its connections stay open but it does not respond', pauseNode);
+  add('resume', 'resume a paused node', resumeNode);
+}
+
+export function addClockAndDiskFaults(chaos: Command): void {
+  addNodeOrZone(chaos.command('skew'))
+    .argument('<offset>', 'clock offset, such as +1h or -500ms; 0 resets it', parseOffset)
+    .description("offset a node's wall clock; its monotonic clock is unaffected")
+    .option('--drift <percent>', 'make the clock run fast or slow, such as 5% or -1%', parseDrift)
+    .addHelpText('after', example('chaos skew n2 +1h', 'chaos skew n2 0 --drift 5%', 'chaos skew n2 0 --json'))
+    .action(
+      perform((name: string, offsetMs: number, options: SkewOptions, output: Output) =>
+        changeClockOrDisk(name, options, output, (address, credentials) =>
+          setClock(address, { offsetMs, driftPpm: options.drift ?? 0 }, credentials),
+        ),
+      ),
+    );
+  addNodeOrZone(chaos.command('disk'))
+    .argument('<state>', 'disk state: "stalled", "healthy", or a delay per write such as 200ms', parseDisk)
+    .description("stall or slow a node's disk; delayed writes stay in memory, unacknowledged")
+    .addHelpText('after', example('chaos disk n2 stalled', 'chaos disk n2 200ms', 'chaos disk n2 healthy --json'))
+    .action(
+      perform((name: string, fault: DiskFault, options: ClusterOptions, output: Output) =>
+        changeClockOrDisk(name, options, output, (address, credentials) => setDisk(address, fault, credentials)),
+      ),
+    );
+}
+
+function parseOffset(text: string): number {
+  if (/^[+-]?0(ms|s)?$/.test(text)) return 0;
+  const ms = parseDuration(text.replace(/^[+-]/, ''));
+  return text.startsWith('-') ? -ms : ms;
+}
+
+function parseDrift(text: string): number {
+  const percent = Number(/^([+-]?\d+(?:\.\d+)?)%?$/.exec(text)?.[1]);
+  if (Number.isFinite(percent) && Math.abs(percent) <= 100) return percent * PPM_OF_PERCENT;
+  throw new InvalidArgumentError('The clock drift must be a percentage such as 5% or -1%.');
+}
+
+function parseDisk(text: string): DiskFault {
+  const stalled = text === 'stalled';
+  return { stalled, writeDelayMs: stalled || text === 'healthy' ? 0 : parseDuration(text) };
+}
+
+async function pauseNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
+  await forEachNode(await findRunningNodes(name, options), output, async ({ id }, run) => {
+    if (run === undefined) return notRunning(id);
+    await pauseProcess(run.pid);
+    return { document: { node: id, pid: run.pid, state: 'paused' }, line: `${id} paused (pid ${run.pid})` };
+  });
+}
+
+async function resumeNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
+  await forEachNode(await findRunningNodes(name, options), output, async ({ id }, run) => {
+    if (run === undefined) return notRunning(id);
+    await resumeProcess(run.pid);
+    return { document: { node: id, pid: run.pid, state: 'running' }, line: `${id} resumed (pid ${run.pid})` };
+  });
+}
+
+async function changeClockOrDisk(
+  name: string,
+  options: ClusterOptions,
+  output: Output,
+  change: (address: string, credentials: Credentials | undefined) => Promise<ChaosState>,
+): Promise<void> {
+  const selection = await findNodes(name, options);
+  const credentials = await clientCredentials(selection.cluster);
+  await forEachNode(selection, output, async ({ id, address }) => {
+    const state = await change(address, credentials);
+    return { document: state, line: `${id}: ${healthText(state) ?? 'clock and disk are healthy'}` };
+  });
+}
