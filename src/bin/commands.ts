@@ -19,6 +19,7 @@ export const COMMANDS: readonly ListedCommand[] = [
   ...group('Monitor a cluster:', [
     ['status [options]', 'show node health and connectivity', () => import('./commands/status.js')],
     ['top [options]', 'show live traffic, latency and staleness', () => import('./commands/top.js')],
+    ['console [options]', 'serve the web console for a running cluster', () => import('./commands/console.js')],
     ['inspect [options] <key>', "compare the replicas' copies of a key", () => import('./commands/inspect.js')],
     ['members [options]', 'show membership and rebalancing progress', () => import('./commands/members/members.js')],
     ['conflicts [options]', 'list acknowledged writes lost to conflicts', () => import('./commands/conflicts.js')],

@@ -1,7 +1,8 @@
 /**
  * Access control for the console.
  *
- * Local clients may read without credentials. Remote clients need `--console-host` and the token printed at startup.
+ * Local clients may read statistics without credentials, but no keys or values. Remote clients need a console that
+ * listens on a public address, and the token printed at startup.
  * Every request must name this machine in its Host header, which blocks DNS rebinding.
  *
  * To prevent cross-site request forgery, a request that changes the cluster must also be same-origin JSON and carry the
@@ -9,6 +10,7 @@
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
+import type { ConsoleView } from './api.js';
 import { tokenIn } from '../edge/http-authorization.js';
 
 export const TOKEN_HEADER = 'x-fulcrum-token';
@@ -58,7 +60,7 @@ function checkRemoteToken(
   return typeof given === 'string' && sameSecret(given, token) ? undefined : NO_TOKEN;
 }
 
-/** Checks a request that changes the cluster. Returns undefined if the request is allowed. */
+/** Checks a request that changes the cluster or reads keys. Returns undefined if the request is allowed. */
 export function checkControlAccess(rules: AccessRules, asker: Requester): HttpRefusal | undefined {
   return checkReadAccess(rules, asker) ?? originRefusal(rules, asker.headers) ?? contentRefusal(rules, asker.headers);
 }
@@ -85,9 +87,18 @@ function contentRefusal(rules: AccessRules, headers: IncomingHttpHeaders): HttpR
   if (headers['content-type']?.split(';', 1)[0]?.trim().toLowerCase() !== 'application/json') {
     return { status: 415, code: 'not_json', reason: 'Send JSON, with content-type: application/json.' };
   }
+  return hasToken(rules, headers) ? undefined : NO_TOKEN;
+}
+
+export function hasToken({ token }: AccessRules, headers: IncomingHttpHeaders): boolean {
   const given = headers[TOKEN_HEADER];
-  if (typeof given === 'string' && sameSecret(given, rules.token)) return undefined;
-  return NO_TOKEN;
+  return typeof given === 'string' && sameSecret(given, token);
+}
+
+/** Hides the application's keys and values, for a request without the token. */
+export function withoutData(view: ConsoleView): ConsoleView {
+  const hidden = { key: '(hidden key)', lost: '(hidden value)', kept: '(hidden value)' };
+  return { ...view, conflicts: view.conflicts.map((conflict) => ({ ...conflict, ...hidden })) };
 }
 
 const NO_TOKEN: HttpRefusal = {
@@ -101,7 +112,7 @@ const NO_TOKEN: HttpRefusal = {
 const NOT_LOOPBACK: HttpRefusal = {
   status: 403,
   code: 'not_loopback',
-  reason: 'This console accepts only local connections. Start it with --console-host to allow remote access.',
+  reason: 'This console accepts only local connections. For remote access, use up --console-host or console --host.',
 };
 
 function isLoopback(address: string | undefined): boolean {

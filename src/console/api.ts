@@ -13,8 +13,24 @@ import type { Guarantee } from '../core/receipt.js';
  */
 export type NodeDisplayState = 'up' | 'not-ready' | 'learning' | 'joining' | 'paused' | 'silent' | 'down' | 'starting';
 
-export interface NodeView {
+/** A node's release and resource use. A field is absent if the node does not respond or is too old to report it. */
+export interface NodeUsage {
+  readonly version?: string | undefined;
+  readonly keys?: number | undefined;
+  readonly diskBytes?: number | undefined;
+  readonly memoryBytes?: number | undefined;
+}
+
+export interface ZoneView {
+  readonly name: string;
+  readonly nodes: readonly string[];
+  /** Latency injected into all links to other zones, in milliseconds; 0 if there is none. */
+  readonly slowMs: number;
+}
+
+export interface NodeView extends NodeUsage {
   readonly id: string;
+  readonly zone?: string | undefined;
   readonly address: string;
   readonly pid: number | null;
   readonly state: NodeDisplayState;
@@ -63,18 +79,23 @@ export interface LoadSettings {
   readonly level: Level | 'EACH';
 }
 
-/** Request statistics for one consistency level over a time window, measured at the clients. */
+/** Request statistics for one consistency level over a time window. */
 export interface LevelMetrics {
+  /** Requests per second, failed ones included. */
+  readonly perSecond?: number | undefined;
   readonly answered: number;
   readonly failed: number;
   /** Number of successful requests that reached fewer replicas than their consistency level requires. */
   readonly degraded: number;
   /**
    * Number of successful requests that were not linearizable because their key was last written at consistency level
-   * ONE.
+   * ONE. Only the demo load counts these.
    */
-  readonly afterLatencyWrites: number;
+  readonly afterLatencyWrites?: number | undefined;
+  /** Reads that were found to be either fresh or stale. */
   readonly reads: number;
+  /** Reads that could not be checked, because a replica did not reply. If there are any, staleness is unknown. */
+  readonly unverified?: number | undefined;
   /** Reads that missed a write acknowledged before the read started. */
   readonly stale: number;
   /** Mean lag of the stale reads, in versions and in milliseconds. */
@@ -98,6 +119,16 @@ export interface SecondView {
   readonly levels: PerLevel<LevelMetrics>;
 }
 
+/** The requests of all clients in the last ten seconds, as the nodes report them. */
+export interface TrafficView {
+  readonly levels: PerLevel<LevelMetrics>;
+  readonly promises: PerLevel<ExpectedGuarantee>;
+  /** Nodes whose requests are missing from `levels`, because they send no statistics. */
+  readonly silent: readonly string[];
+  /** One sentence that compares reads at ONE and QUORUM, with its sample size. */
+  readonly tradeOff: string;
+}
+
 /** A level's guarantee in a healthy cluster, and the reasons why recent requests fell short of it. */
 export interface ExpectedGuarantee {
   readonly guarantee: Guarantee;
@@ -112,6 +143,7 @@ export interface CounterfactualView {
   /** Latency at the coordinator, in milliseconds. Latencies and shares are undefined if no read was sampled. */
   readonly p50: number | undefined;
   readonly p99: number | undefined;
+  /** Also undefined if a replica did not reply, which leaves the share unknown. */
   readonly staleShare: number | undefined;
   readonly answeredShare: number | undefined;
   /** Share of stale reads predicted from message delays (probabilistically bounded staleness). */
@@ -129,6 +161,7 @@ export interface EventView {
   readonly times: number;
 }
 
+/** An entry of the conflict ledger. Without the console's token, `key`, `lost` and `kept` are hidden. */
 export interface ConflictView {
   readonly key: string;
   readonly atMs: number;
@@ -167,6 +200,12 @@ export interface ClusterSummary {
   readonly settling: boolean;
   /** Whether links run through fault-injection proxies, so that they can be cut and delayed. */
   readonly canCut: boolean;
+  /** Whether the nodes run on the console's machine, so that they can be paused, killed and restarted. */
+  readonly canKill: boolean;
+  /** Whether the user is an administrator. Other users get only the key browser. */
+  readonly canMonitor: boolean;
+  /** True for `fulcrum console`, and false for the console that `fulcrum up` serves. */
+  readonly isStandalone: boolean;
 }
 
 /** The complete console state, sent to the page every second and after every change. */
@@ -175,6 +214,8 @@ export interface ConsoleView {
   readonly nowMs: number;
   readonly cluster: ClusterSummary;
   readonly nodes: readonly NodeView[];
+  /** Empty in a cluster without zones. */
+  readonly zones: readonly ZoneView[];
   readonly links: readonly LinkView[];
   /** Groups of connected nodes. Without a partition there is one group. */
   readonly sides: readonly (readonly string[])[];
@@ -184,8 +225,10 @@ export interface ConsoleView {
   readonly load: LoadSettings;
   /** Length of the period that the request statistics in `levels` cover, at most ten seconds. */
   readonly measuredSeconds: number;
+  /** The demo load, measured at its clients. */
   readonly levels: PerLevel<LevelMetrics>;
   readonly promises: PerLevel<ExpectedGuarantee>;
+  readonly traffic: TrafficView;
   readonly wouldHave: PerLevel<CounterfactualView>;
   readonly recent: readonly EventView[];
   readonly conflicts: readonly ConflictView[];
@@ -205,12 +248,21 @@ export interface TourView {
   readonly problem?: string | undefined;
 }
 
+export type ProcessAction = 'kill' | 'pause' | 'resume' | 'restart';
+
+/** A fault on all nodes of a zone, or on all links between two zones. */
+export type ZoneControl =
+  | { readonly do: ProcessAction; readonly zone: string }
+  | { readonly do: 'slow'; readonly zone: string; readonly ms: number }
+  | { readonly do: 'cut' | 'mend'; readonly zone: string; readonly otherZone: string };
+
 /** An operator action: the body of POST /api/control. */
 export type Control =
+  | ZoneControl
   | { readonly do: 'cut' | 'mend'; readonly a: string; readonly b: string }
   | { readonly do: 'slow'; readonly node: string; readonly ms: number }
   | { readonly do: 'partition'; readonly apart: readonly string[] }
-  | { readonly do: 'kill' | 'pause' | 'resume' | 'restart'; readonly node: string }
+  | { readonly do: ProcessAction; readonly node: string }
   | { readonly do: 'heal' }
   | { readonly do: 'policy'; readonly policy: Policy }
   | { readonly do: 'load'; readonly settings: LoadSettings }
@@ -219,7 +271,7 @@ export type Control =
   | { readonly do: 'tour-stay' | 'tour-leave'; readonly page: string };
 
 /**
- * Names of the server-sent events. The server sends `notice` just before it disconnects a browser tab that reads events
- * too slowly.
+ * Names of the server-sent events. `seconds` charts the demo load, and `traffic` the requests of all clients. The
+ * server sends `notice` just before it disconnects a browser tab that reads events too slowly.
  */
-export type EventName = 'view' | 'seconds' | 'notice';
+export type EventName = 'view' | 'seconds' | 'traffic' | 'notice';

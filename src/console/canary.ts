@@ -70,7 +70,7 @@ export class Canary {
    */
   judge(): void {
     const { events, beganMs } = this.#epoch;
-    if (events.length === 0) return;
+    if (!this.#isOn || events.length === 0) return;
     this.#running = this.#judged(this.#epoch);
     if (events.length < EVENTS_MAX && this.parts.clock.monotonicMs() - beganMs < EPOCH_MS) return;
     this.#finished = this.#running;

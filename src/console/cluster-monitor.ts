@@ -3,10 +3,11 @@
  * removed by another console or by the CLI.
  */
 import type { Policy } from '../core/policy.js';
-import type { ConflictView, ConsoleView, LinkView, NodeView } from './api.js';
+import type { ClusterSummary, ConflictView, ConsoleView, LinkView, NodeUsage, NodeView } from './api.js';
 import { FaultTimeline, type SeenFault } from './fault-timeline.js';
 import { LinkFaultSummary } from './link-fault-summary.js';
-import type { ConsoleClock, ConsoleCluster, LinkFault, NodeObservation, PolicyStatus } from './ports.js';
+import type { ConsoleClock, ConsoleCluster, ConsoleNode, LinkFault, NodeObservation, PolicyStatus } from './ports.js';
+import { withZoneNames, zonesOf } from './zones.js';
 
 const CONFLICTS_SHOWN = 20;
 
@@ -21,15 +22,17 @@ export interface PendingActions {
 
 type View = Pick<
   ConsoleView,
-  'cluster' | 'nodes' | 'links' | 'sides' | 'apart' | 'faults' | 'conflicts' | 'conflictCount'
->;
+  'nodes' | 'zones' | 'links' | 'sides' | 'apart' | 'faults' | 'conflicts' | 'conflictCount'
+> & { readonly cluster: Omit<ClusterSummary, 'isStandalone'> };
 
 export class ClusterMonitor {
   readonly #ids: readonly string[];
+  readonly #zones: ReadonlyMap<string, readonly string[]>;
   readonly #timeline: FaultTimeline;
   readonly #nodes = new LatestResult<readonly NodeObservation[]>([]);
   readonly #linkFaults = new LatestResult<readonly LinkFault[]>([]);
   readonly #nodeFaults = new LatestResult<ReadonlyMap<string, string>>(new Map());
+  readonly #usage = new LatestResult<ReadonlyMap<string, NodeUsage>>(new Map());
   readonly #policy = new LatestResult<PolicyStatus | undefined>(undefined);
   readonly #ledger = new LatestResult<{ readonly conflicts: readonly ConflictView[]; readonly count: number }>({
     conflicts: [],
@@ -42,6 +45,7 @@ export class ClusterMonitor {
     private readonly underWay: PendingActions,
   ) {
     this.#ids = cluster.nodes.map(({ id }) => id);
+    this.#zones = zonesOf(cluster.nodes);
     this.#timeline = new FaultTimeline(clock);
   }
 
@@ -55,12 +59,13 @@ export class ClusterMonitor {
     this.#timeline.observe(this.#faults());
   }
 
-  /** Polls the slow-changing state: policy, conflict ledger, and clock and disk faults. */
+  /** Polls the slow-changing state: policy, resource use, conflict ledger, and clock and disk faults. */
   async pollDetails(): Promise<void> {
     const { operator } = this.cluster;
     const before = this.#policy.value?.policy;
     await Promise.all([
       this.#policy.ask(() => operator.policy()),
+      this.#usage.ask(() => operator.usage().catch(() => new Map())),
       this.#ledger.ask(() => operator.conflicts(CONFLICTS_SHOWN)),
       this.#nodeFaults.ask(() => this.#pollNodeFaults()),
     ]);
@@ -71,17 +76,20 @@ export class ClusterMonitor {
   }
 
   view(): View {
-    const { name, replicas, nodes, links } = this.cluster;
+    const { name, replicas, nodes, links, processes } = this.cluster;
     const pictured = new LinkFaultSummary(this.#ids, this.#linkFaults.value);
     return {
       cluster: {
         name,
         replicas,
-        policy: this.#policy.value?.policy ?? 'PC/EC',
+        policy: this.#policy.value?.policy ?? this.cluster.live().policy?.policy ?? 'PC/EC',
         settling: this.#isSettling,
         canCut: links !== undefined,
+        canKill: processes !== undefined,
+        canMonitor: nodes.length > 0,
       },
       nodes: nodes.map((node) => this.#nodeView(node, pictured)),
+      zones: [...this.#zones].map(([zone, ids]) => ({ name: zone, nodes: ids, slowMs: pictured.slowMsOf(...ids) })),
       links: this.#ids.flatMap((a, index) => this.#ids.slice(index + 1).map((b) => this.#linkView(a, b, pictured))),
       sides: pictured.sides,
       apart: pictured.apart(this.underWay.drawn),
@@ -98,10 +106,13 @@ export class ClusterMonitor {
   #faults(): SeenFault[] {
     const fault = (label: string): SeenFault => ({ kind: 'fault', label });
     const { policyWanted } = this.underWay;
-    const processes = this.#nodes.value.filter(({ state }) => state === 'down' || state === 'paused');
+    const processes = ['down', 'paused'].flatMap((state) => {
+      const ids = this.#nodes.value.filter((node) => node.state === state).map(({ id }) => id);
+      return withZoneNames(ids, this.#zones).map((name) => `${name} ${state}`);
+    });
     return [
-      ...new LinkFaultSummary(this.#ids, this.#linkFaults.value).labels().map(fault),
-      ...processes.map(({ id, state }) => fault(`${id} ${state}`)),
+      ...new LinkFaultSummary(this.#ids, this.#linkFaults.value, this.#zones).labels().map(fault),
+      ...processes.map(fault),
       // The label of a clock-drift fault changes on every poll, so identify the fault by the fixed `about` string
       // instead.
       ...[...this.#nodeFaults.value].map(([id, text]) => ({ ...fault(`${id}: ${text}`), about: `inside ${id}` })),
@@ -122,12 +133,22 @@ export class ClusterMonitor {
     return new Map(said.flatMap(([id, text]) => (text === undefined ? [] : [[id, text] as const])));
   }
 
-  #nodeView({ id, address }: { readonly id: string; readonly address: string }, links: LinkFaultSummary): NodeView {
+  #nodeView({ id, address, zone }: ConsoleNode, links: LinkFaultSummary): NodeView {
     const seen = this.#nodes.value.find((node) => node.id === id);
     const isAway = seen === undefined || seen.state === 'down' || seen.state === 'silent';
     const state = isAway && this.underWay.starting.has(id) ? 'starting' : (seen?.state ?? 'silent');
     const inside = this.#nodeFaults.value.get(id);
-    return { id, address, pid: seen?.pid ?? null, state, reason: seen?.reason, slowMs: links.slowMsOf(id), inside };
+    return {
+      ...this.#usage.value.get(id),
+      id,
+      zone,
+      address,
+      pid: seen?.pid ?? null,
+      state,
+      reason: seen?.reason,
+      slowMs: links.slowMsOf(id),
+      inside,
+    };
   }
 
   #linkView(a: string, b: string, links: LinkFaultSummary): LinkView {

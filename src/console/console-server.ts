@@ -1,23 +1,33 @@
-/** The console's HTTP server: static files, cluster state, the event stream and the control endpoint. */
-import { readdir, readFile } from 'node:fs/promises';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** The console's HTTP server: static files, cluster state, the event stream, and the control and key endpoints. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Tls } from '../ports/tls.js';
 import { openHttpPort, connectionSecurityOf } from '../edge/http-port.js';
 import { JSON_TYPE, send } from '../edge/http-server.js';
+import { VALUE_BYTES_MAX } from '../core/defaults.js';
+import type { ErrorCode } from '../core/errors.js';
+import { parseJson } from '../core/json-value.js';
 import { isLoopback } from '../core/insecure-bind.js';
-import { checkControlAccess, checkReadAccess, type AccessRules, type HttpRefusal } from './access.js';
+import {
+  checkControlAccess,
+  checkReadAccess,
+  hasToken,
+  withoutData,
+  type AccessRules,
+  type HttpRefusal,
+} from './access.js';
 import type { Console } from './console.js';
 import { parseControl } from './control-request.js';
 import { failureOf } from './event-format.js';
 import { EventStreams } from './event-streams.js';
+import { answerKeyRequest, type KeyStore } from './keys/key-browser.js';
+import { parseKeyRequest } from './keys/key-request.js';
+import { readStaticFiles, type StaticFile } from './static-files.js';
 
-/** A console and the ids of its cluster's nodes. */
+/** A console, with its cluster's node ids and data. */
 export interface ServedConsole {
   readonly console: Console;
   readonly nodes: readonly string[];
+  readonly keys: KeyStore;
 }
 
 interface ConsoleServerOptions extends ServedConsole {
@@ -45,6 +55,14 @@ interface ConsoleServer {
 
 const LOOPBACK = '127.0.0.1';
 const BODY_BYTES_MAX = 16 * 1024;
+/** Leaves space for the JSON escapes of a value of the maximum size. */
+const KEY_BODY_BYTES_MAX = 8 * VALUE_BYTES_MAX;
+const STATUS_OF: Partial<Record<ErrorCode, number>> = {
+  INVALID_ARGUMENT: 400,
+  UNAUTHENTICATED: 403,
+  PERMISSION_DENIED: 403,
+  CONDITION_FAILED: 409,
+};
 const REQUEST_TIMEOUT_MS = 10_000;
 
 /** Starts the console server. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
@@ -94,10 +112,14 @@ class ConsoleHandler {
     try {
       const asker = { headers: request.headers, remoteAddress: request.socket.remoteAddress };
       const path = (request.url ?? '/').split('?', 1)[0]!;
-      if (path === '/api/control') {
+      if (path === '/api/control' || path === '/api/keys') {
         if (request.method !== 'POST') return wrongMethod(response, 'POST');
         const refusal = checkControlAccess(this.rules, asker);
-        return refusal === undefined ? await this.#control(request, response) : refuse(response, refusal);
+        if (refusal !== undefined) return refuse(response, refusal);
+        if (path === '/api/control') return await answerPost(response, BODY_BYTES_MAX, (body) => this.#control(body));
+        return await answerPost(response, KEY_BODY_BYTES_MAX, (body) =>
+          answerKeyRequest(this.shown.keys, parseKeyRequest(body)),
+        );
       }
       if (request.method !== 'GET' && request.method !== 'HEAD') return wrongMethod(response, 'GET, HEAD');
       const refusal = checkReadAccess(this.rules, asker);
@@ -110,7 +132,10 @@ class ConsoleHandler {
   }
 
   async #handleGet(path: string, response: ServerResponse): Promise<void> {
-    if (path === '/api/state') return sendJson(response, 200, await this.shown.console.freshView());
+    if (path === '/api/state') {
+      const view = await this.shown.console.freshView();
+      return sendJson(response, 200, hasToken(this.rules, response.req.headers) ? view : withoutData(view));
+    }
     if (path === '/api/events') {
       if (this.watchers.add(response, PAGE_HEADERS)) return;
       const message = 'Too many console pages are open. Close one of them.';
@@ -121,19 +146,28 @@ class ConsoleHandler {
     send(response, 200, { ...PAGE_HEADERS, 'content-type': file.type }, file.body);
   }
 
-  async #control(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const text = await bodyOf(request);
-    if (text === undefined) {
-      const message = `The body may have at most ${BODY_BYTES_MAX} bytes. Nothing was done.`;
-      return sendJson(response, 413, { error: { code: 'too_large', message } });
-    }
-    try {
-      await this.shown.console.control(parseControl(parseJson(text), this.shown.nodes));
-      sendJson(response, 200, this.shown.console.view());
-    } catch (error) {
-      const { code, message } = failureOf(error);
-      sendJson(response, code === 'INVALID_ARGUMENT' ? 400 : 503, { error: { code, message } });
-    }
+  async #control(body: unknown): Promise<unknown> {
+    await this.shown.console.control(parseControl(body, this.shown.nodes));
+    return this.shown.console.view();
+  }
+}
+
+/** Answers a POST request with the result of `run` for its JSON body. */
+async function answerPost(
+  response: ServerResponse,
+  bytesMax: number,
+  run: (body: unknown) => Promise<unknown>,
+): Promise<void> {
+  const text = await bodyOf(response.req, bytesMax);
+  if (text === undefined) {
+    const message = `The body may have at most ${bytesMax} bytes. Nothing was done.`;
+    return sendJson(response, 413, { error: { code: 'too_large', message } });
+  }
+  try {
+    sendJson(response, 200, await run(parseBody(text)));
+  } catch (error) {
+    const { code, message } = failureOf(error);
+    sendJson(response, STATUS_OF[code] ?? 503, { error: { code, message } });
   }
 }
 
@@ -143,20 +177,24 @@ function hostsOf(host: string, port: number): string[] {
   return own.includes(given) ? own : [...own, given];
 }
 
-/** Reads the request body. Returns undefined if it exceeds the size limit. */
-async function bodyOf(request: IncomingMessage): Promise<string | undefined> {
-  const parts: Buffer[] = [];
-  let bytes = 0;
-  for await (const part of request as AsyncIterable<Buffer>) {
-    bytes += part.length;
-    if (bytes <= BODY_BYTES_MAX) parts.push(part);
-  }
-  return bytes <= BODY_BYTES_MAX ? Buffer.concat(parts).toString('utf8') : undefined;
+/** Reads the request body. Resolves with undefined as soon as it is known to exceed the limit, and discards the rest. */
+function bodyOf(request: IncomingMessage, bytesMax: number): Promise<string | undefined> {
+  return new Promise((resolve, reject) => {
+    if (Number(request.headers['content-length']) > bytesMax) return resolve(undefined);
+    const parts: Buffer[] = [];
+    let bytes = 0;
+    request.on('data', (part: Buffer) => {
+      bytes += part.length;
+      if (bytes > bytesMax) resolve(undefined);
+      else parts.push(part);
+    });
+    request.on('end', () => resolve(Buffer.concat(parts).toString('utf8'))).on('error', reject);
+  });
 }
 
-function parseJson(text: string): unknown {
+function parseBody(text: string): unknown {
   try {
-    return JSON.parse(text) as unknown;
+    return parseJson(text);
   } catch {
     return undefined;
   }
@@ -185,37 +223,6 @@ function wrongMethod(response: ServerResponse, allowed: string): void {
 
 function sendJson(response: ServerResponse, status: number, body: unknown): void {
   send(response, status, { ...PAGE_HEADERS, 'content-type': JSON_TYPE }, JSON.stringify(body));
-}
-
-interface StaticFile {
-  readonly type: string;
-  readonly body: Buffer;
-}
-
-/** Directory of the uncompiled assets (HTML, CSS, icon). This module runs from dist/src/console. */
-const SOURCES = fileURLToPath(new URL('../../../src/console/page/', import.meta.url));
-/** Directory of the compiled browser modules. */
-const BUILT = fileURLToPath(new URL('./page/', import.meta.url));
-
-const HTML = 'text/html; charset=utf-8';
-const CSS = 'text/css; charset=utf-8';
-const SCRIPT = 'text/javascript; charset=utf-8';
-const SVG = 'image/svg+xml';
-
-/** Loads the page's files once, from a fixed list, so that a request can never reach another file. */
-async function readStaticFiles(): Promise<ReadonlyMap<string, StaticFile>> {
-  const uplot = dirname(createRequire(import.meta.url).resolve('uplot'));
-  const modules = (await readdir(BUILT)).filter((name) => name.endsWith('.js'));
-  const files: [path: string, type: string, file: string][] = [
-    ['/', HTML, join(SOURCES, 'index.html')],
-    ['/style.css', CSS, join(SOURCES, 'style.css')],
-    ['/icon.svg', SVG, join(SOURCES, 'icon.svg')],
-    ['/uplot.js', SCRIPT, join(uplot, 'uPlot.iife.min.js')],
-    ['/uplot.css', CSS, join(uplot, 'uPlot.min.css')],
-    ...modules.map((name): [string, string, string] => [`/page/${name}`, SCRIPT, join(BUILT, name)]),
-  ];
-  const read = files.map(async ([path, type, file]) => [path, { type, body: await readFile(file) }] as const);
-  return new Map(await Promise.all(read));
 }
 
 /** Security headers: no external resources, no inline scripts or styles, and no framing. */

@@ -1,6 +1,9 @@
 /** The console's logic, independent of HTTP: polls the cluster, publishes its state and runs operator actions. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ConsoleView, Control, SecondView } from './api.js';
+import { invalidArgument, permanentRefusal } from '../core/errors.js';
+import type { LiveSample } from '../core/live/live-sample.js';
+import { tradeOffSentence } from '../core/live/trade-off.js';
+import type { ConsoleView, Control, LevelMetrics, LoadSettings, PerLevel, SecondView } from './api.js';
 import { Canary } from './canary.js';
 import { ClusterMonitor } from './cluster-monitor.js';
 import { Controls } from './controls.js';
@@ -12,6 +15,7 @@ import type { PinnedClient, ConsoleClock, ConsoleCluster, HistoryChecker, SavedP
 import { expectedGuarantee, reasonsOf } from './guarantee-explanations.js';
 import type { TourCluster } from './tour/step-types.js';
 import { Tour } from './tour/tour.js';
+import { TrafficStats } from './traffic-stats.js';
 
 const POLL_INTERVAL_MS = 400;
 /** Polling interval while an operator action is running. */
@@ -25,23 +29,34 @@ const DETAILS_POLL_INTERVAL_MS = 2_000;
 /** Maximum time that `close` waits for the tour's changes to be undone. */
 const CLOSE_TIMEOUT_MS = 10_000;
 
+const NOT_ADMIN =
+  'This needs the admin permission on all keys. Nothing was done. Start the console as an administrator.';
+const TOUR_NEEDS_LOAD =
+  'The tour writes keys, and the demo load is off. Nothing was done. Turn on the demo load first.';
+
 export interface ConsoleDeps {
   readonly cluster: ConsoleCluster;
   readonly judge: HistoryChecker;
   readonly clock: ConsoleClock;
   readonly random: () => number;
-  readonly policyNote: SavedPolicy;
+  /** Undefined for a remote cluster, on which the tour cannot run. */
+  readonly policyNote: SavedPolicy | undefined;
+  /** A standalone console starts with the demo load off, and refuses the tour until the load is on. */
+  readonly isStandalone?: boolean | undefined;
 }
 
 interface ConsoleListener {
   view(view: ConsoleView): void;
   second(second: SecondView): void;
+  traffic?(second: SecondView): void;
 }
 
-/** Polls the cluster and generates load only while there is at least one listener. */
+/** Polls the cluster and generates load only while there is at least one listener. Always records traffic. */
 export class Console {
   readonly #events: EventFeed;
   readonly #stats = new LevelStats();
+  readonly #traffic = new TrafficStats();
+  readonly #trafficTimer = setInterval(() => this.#closeTrafficSecond(), SECOND_MS).unref();
   readonly #load: LoadGenerator;
   readonly #canary: Canary;
   readonly #controls: Controls;
@@ -60,6 +75,7 @@ export class Console {
     const callers = cluster.nodes.map(({ id }) => cluster.caller(id));
     this.#load = new LoadGenerator({ callers, stats: this.#stats, happenings: this.#events, clock, random });
     this.#canary = new Canary({ callers, judge, clock, random });
+    if (parts.isStandalone === true) this.#setLoad({ ...this.#load.settings, running: false });
     this.#tour = new Tour({
       stage: this.#stage(callers),
       note: policyNote,
@@ -81,21 +97,40 @@ export class Console {
     return this.#stats.history();
   }
 
+  trafficHistory(): readonly SecondView[] {
+    return this.#traffic.history;
+  }
+
+  /** Records one second of a node's statistics. */
+  addSample(sample: LiveSample): void {
+    this.#traffic.add(sample);
+  }
+
   view(): ConsoleView {
     const nowMs = this.parts.clock.wallMs();
     const picture = this.#monitor.view();
     const { seconds, levels } = this.#stats.summary(nowMs);
+    const live = this.parts.cluster.live();
+    const promisesOf = (metrics: PerLevel<LevelMetrics>): ConsoleView['promises'] =>
+      perLevel((level) => ({
+        guarantee: expectedGuarantee(level, picture.cluster.policy),
+        reasons: reasonsOf(level, metrics[level], picture.cluster),
+      }));
     return {
       nowMs,
       ...picture,
+      cluster: { ...picture.cluster, isStandalone: this.parts.isStandalone === true },
       load: this.#load.settings,
       measuredSeconds: seconds,
       levels,
-      promises: perLevel((level) => ({
-        guarantee: expectedGuarantee(level, picture.cluster.policy),
-        reasons: reasonsOf(level, levels[level], picture.cluster),
-      })),
-      wouldHave: counterfactualViewOf(this.parts.cluster.live()),
+      promises: promisesOf(levels),
+      traffic: {
+        levels: this.#traffic.summary,
+        promises: promisesOf(this.#traffic.summary),
+        silent: live.nodes.filter(({ state }) => state === 'silent').map(({ node, address }) => node ?? address),
+        tradeOff: tradeOffSentence(live.counterfactual),
+      },
+      wouldHave: counterfactualViewOf(live),
       recent: this.#events.recent(),
       canary: this.#canary.view(),
       tour: this.#tour.view(),
@@ -113,6 +148,7 @@ export class Console {
    * queue. Rejects with a FulcrumError.
    */
   async control(control: Control): Promise<void> {
+    if (this.parts.cluster.nodes.length === 0) throw permanentRefusal('PERMISSION_DENIED', NOT_ADMIN);
     switch (control.do) {
       case 'tour-stay':
         return this.#tour.heartbeat(control.page);
@@ -121,10 +157,11 @@ export class Console {
       case 'tour':
         // The tour cuts links, so fail early if the cluster has no fault-injection proxies.
         this.#controls.requireLinks();
+        if (this.parts.isStandalone === true && !this.#load.settings.running) throw invalidArgument(TOUR_NEEDS_LOAD);
         this.#tour.heartbeat(control.page);
         return this.#enqueue(() => this.#tour.perform(control.step));
       case 'load':
-        return this.#enqueue(async () => void (this.#load.settings = control.settings));
+        return this.#enqueue(async () => this.#setLoad(control.settings));
       case 'heal':
         // Remove faults without waiting for queued actions, because one of them may be blocked by those very faults.
         return this.#enqueue(() => this.#controls.heal(), Promise.resolve());
@@ -135,6 +172,7 @@ export class Console {
 
   /** Stops background work and undoes the tour's changes. Emits a warning if that fails or times out. */
   async close(): Promise<void> {
+    clearInterval(this.#trafficTimer);
     this.#listeners.clear();
     this.#stop();
     const late = sleep(CLOSE_TIMEOUT_MS, `Undoing the tour's changes timed out after ${CLOSE_TIMEOUT_MS} ms.`, {
@@ -160,6 +198,18 @@ export class Console {
     return done;
   }
 
+  /** The linearizability check writes too, so it runs only together with the demo load. */
+  #setLoad(settings: LoadSettings): void {
+    this.#load.settings = settings;
+    if (settings.running && this.#listeners.size > 0) this.#canary.start();
+    else this.#canary.stop();
+  }
+
+  #closeTrafficSecond(): void {
+    const second = this.#traffic.closeSecond(this.parts.clock.wallMs());
+    if (second !== undefined) for (const listener of this.#listeners) listener.traffic?.(second);
+  }
+
   #start(): void {
     const every = (ms: number, work: () => void | Promise<void>): void => {
       this.#timers.push(setInterval(() => void Promise.resolve(work()).catch(() => undefined), ms).unref());
@@ -173,7 +223,7 @@ export class Console {
       this.#publish();
     });
     this.#load.start();
-    this.#canary.start();
+    if (this.#load.settings.running) this.#canary.start();
     void this.#pollAll();
   }
 

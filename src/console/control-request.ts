@@ -2,7 +2,7 @@
 import { invalidArgument } from '../core/errors.js';
 import { isLevel } from '../core/level.js';
 import { isPolicy, POLICIES } from '../core/policy.js';
-import type { Control, LoadSettings } from './api.js';
+import type { Control, LoadSettings, ZoneControl } from './api.js';
 import { RATE_MAX } from './load-generator.js';
 import { TOUR_STEPS } from './tour/steps.js';
 
@@ -14,6 +14,7 @@ const PAGE_NAME_MAX = 64;
 export function parseControl(body: unknown, nodes: readonly string[]): Control {
   if (typeof body !== 'object' || body === null) return refuse('the body must be a JSON object with "do"');
   const fields = body as Readonly<Record<string, unknown>>;
+  if ('zone' in fields) return zoneControlOf(fields);
   const node = (name: string): string => nodeNamed(fields[name], name, nodes);
   switch (fields['do']) {
     case 'cut':
@@ -39,6 +40,16 @@ export function parseControl(body: unknown, nodes: readonly string[]): Control {
       if (isProcessControl(fields['do'])) return { do: fields['do'], node: node('node') };
       return refuse(`the "do" field is not a known action: ${show(fields['do'])}`);
   }
+}
+
+function zoneControlOf({ do: action, zone, otherZone, ms, node }: Readonly<Record<string, unknown>>): ZoneControl {
+  if (typeof zone !== 'string') return refuse(`"zone" must be the name of a zone, not ${show(zone)}`);
+  if (node !== undefined) return refuse('give either "node" or "zone", not both');
+  if (isProcessControl(action)) return { do: action, zone };
+  if (action === 'slow') return { do: action, zone, ms: amount(ms, 'ms', 0, SLOW_MS_MAX) };
+  if (action !== 'cut' && action !== 'mend') return refuse(`the action ${show(action)} does not take a zone`);
+  if (typeof otherZone !== 'string' || otherZone === zone) return refuse('"otherZone" must name a second zone');
+  return { do: action, zone, otherZone };
 }
 
 const PROCESS_CONTROLS = ['kill', 'pause', 'resume', 'restart'] as const;

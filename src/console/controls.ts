@@ -1,10 +1,11 @@
 /** Applies operator actions to the cluster and records them in the event feed. */
 import { invalidArgument } from '../core/errors.js';
 import type { Policy } from '../core/policy.js';
-import type { Control } from './api.js';
+import type { Control, ProcessAction, ZoneControl } from './api.js';
 import type { PendingActions } from './cluster-monitor.js';
 import type { EventFeed } from './event-feed.js';
-import type { ConsoleCluster, LinkFaults } from './ports.js';
+import type { ConsoleCluster, LinkFaults, ProcessFaults } from './ports.js';
+import { appliesTo, changeZoneLinks, nodesInZone } from './zones.js';
 
 interface ControlsDeps {
   readonly cluster: ConsoleCluster;
@@ -25,6 +26,7 @@ export class Controls implements PendingActions {
   constructor(private readonly parts: ControlsDeps) {}
 
   async perform(control: Exclude<Control, { readonly do: 'load' | `tour${string}` }>): Promise<void> {
+    if ('zone' in control) return this.#performOnZone(control);
     switch (control.do) {
       case 'cut':
         await this.requireLinks().cut(control.a, control.b);
@@ -41,7 +43,7 @@ export class Controls implements PendingActions {
       case 'pause':
       case 'resume':
       case 'restart':
-        return this.#performOnProcess(control.do, control.node);
+        return this.#performOnProcesses(control.do, [control.node], control.node);
       case 'heal':
         return this.heal();
       case 'policy':
@@ -61,9 +63,10 @@ export class Controls implements PendingActions {
   /** Removes all faults, including those injected outside this console. */
   async heal(): Promise<void> {
     const { cluster } = this.parts;
+    const processes = this.#requireProcesses();
     const nodes = await cluster.observer.observe();
     const down = nodes.filter(({ id, state }) => state === 'down' && !this.starting.has(id)).map(({ id }) => id);
-    await this.#whileStarting(down, () => cluster.heal());
+    await this.#whileStarting(down, () => processes.heal());
     this.#done('all faults removed');
   }
 
@@ -86,13 +89,38 @@ export class Controls implements PendingActions {
     throw invalidArgument('Link faults are not enabled for this cluster. Start it with: fulcrum up --chaos');
   }
 
-  async #performOnProcess(what: 'kill' | 'pause' | 'resume' | 'restart', node: string): Promise<void> {
+  #requireProcesses(): ProcessFaults {
     const { processes } = this.parts.cluster;
-    await this.#whileStarting(what === 'restart' ? [node] : [], () => processes[what](node));
-    this.#done(`${node} ${{ kill: 'killed', pause: 'paused', resume: 'resumed', restart: 'restarted' }[what]}`);
+    if (processes !== undefined) return processes;
+    throw invalidArgument(
+      "This console cannot control the nodes' processes. Nothing was done. For a local cluster, run: fulcrum console --cluster FILE",
+    );
   }
 
-  async #whileStarting(nodes: readonly string[], run: () => Promise<void>): Promise<void> {
+  async #performOnZone(control: ZoneControl): Promise<void> {
+    const { nodes, observer } = this.parts.cluster;
+    if ('ms' in control || 'otherZone' in control)
+      return this.#done(await changeZoneLinks(this.requireLinks(), nodes, control));
+    const inside = nodesInZone(nodes, control.zone);
+    const affected = (await observer.observe()).filter(
+      ({ id, state }) => inside.includes(id) && appliesTo(control.do, state),
+    );
+    await this.#performOnProcesses(
+      control.do,
+      affected.map(({ id }) => id),
+      `zone ${control.zone}`,
+    );
+  }
+
+  async #performOnProcesses(what: ProcessAction, nodes: readonly string[], label: string): Promise<void> {
+    const processes = this.#requireProcesses();
+    await this.#whileStarting(what === 'restart' ? nodes : [], () =>
+      Promise.all(nodes.map((node) => processes[what](node))),
+    );
+    this.#done(`${label} ${{ kill: 'killed', pause: 'paused', resume: 'resumed', restart: 'restarted' }[what]}`);
+  }
+
+  async #whileStarting(nodes: readonly string[], run: () => Promise<unknown>): Promise<void> {
     for (const node of nodes) this.starting.add(node);
     try {
       await run();

@@ -1,8 +1,9 @@
 /**
  * Streams console updates to a limited number of browser tabs as server-sent events, and disconnects tabs that read too
- * slowly.
+ * slowly. A browser cannot send the token with an event stream, so the events contain no keys or values.
  */
 import type { ServerResponse } from 'node:http';
+import { withoutData } from './access.js';
 import type { ConsoleView, EventName, SecondView } from './api.js';
 import type { Console } from './console.js';
 
@@ -27,15 +28,17 @@ export class EventStreams {
     const send = (name: EventName, data: unknown): void => this.#send(response, name, data);
     const shown = this.present();
     const leave = shown.listen({
-      view: (view: ConsoleView) => send('view', view),
+      view: (view: ConsoleView) => send('view', withoutData(view)),
       second: (second: SecondView) => send('seconds', [second]),
+      traffic: (second: SecondView) => send('traffic', [second]),
     });
     response.on('close', () => {
       this.#responses.delete(response);
       leave();
     });
-    send('view', shown.view());
+    send('view', withoutData(shown.view()));
     send('seconds', shown.history());
+    send('traffic', shown.trafficHistory());
     return true;
   }
 

@@ -17,8 +17,10 @@ export function reasonsOf(
   figures: LevelMetrics,
   { policy, settling }: Pick<ClusterSummary, 'policy' | 'settling'>,
 ): string[] {
-  const { answered, degraded, stale, guarantees, errors } = figures;
-  const isFull = (guarantees[expectedGuarantee(level, policy)] ?? 0) === answered;
+  const { degraded, stale, guarantees, errors } = figures;
+  const isFull = Object.keys(guarantees).every(
+    (one) => one === 'linearizable' || one === expectedGuarantee(level, policy),
+  );
   const refused = Object.keys(errors) as ErrorCode[];
   const weaker = [
     ...(degraded > 0

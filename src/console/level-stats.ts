@@ -1,13 +1,14 @@
 /** Client-side statistics per consistency level: per second for the charts, and over ten seconds for the summary. */
 import type { ClusterLive } from '../core/live/cluster-stats.js';
+import { sumCounts } from '../core/live/sum-counts.js';
 import { LEVELS, perLevel, type Level } from '../core/level.js';
 import type { PerLevel, CounterfactualView, LevelMetrics, SecondView } from './api.js';
 import type { ErrorCode } from '../core/errors.js';
 import type { Guarantee, Receipt } from '../core/receipt.js';
 
 /** Length of the history kept for the charts. */
-const HISTORY_SECONDS = 180;
-const SUMMARY_SECONDS = 10;
+export const HISTORY_SECONDS = 180;
+export const SUMMARY_SECONDS = 10;
 /** Latency samples kept per level and second. Further samples overwrite the oldest. */
 const SAMPLES_MAX = 512;
 
@@ -103,22 +104,15 @@ function figuresOf(tallies: readonly Tally[]): LevelMetrics {
   const { stale, staleVersions, staleMs } = sums;
   return {
     ...sums,
+    perSecond: round((sums.answered + sums.failed) / Math.max(1, tallies.length)),
     staleVersions: stale === 0 ? undefined : round(staleVersions / stale),
     staleMs: stale === 0 ? undefined : round(staleMs / stale),
     p50: percentile(latencies, 0.5),
     p90: percentile(latencies, 0.9),
     p99: percentile(latencies, 0.99),
-    errors: counted(tallies.map((tally) => tally.errors)),
-    guarantees: counted(tallies.map((tally) => tally.guarantees)),
+    errors: sumCounts(tallies.map((tally) => tally.errors)),
+    guarantees: sumCounts(tallies.map((tally) => tally.guarantees)),
   };
-}
-
-function counted<K extends string>(counts: readonly Partial<Record<K, number>>[]): Partial<Record<K, number>> {
-  const total: Partial<Record<K, number>> = {};
-  for (const one of counts) {
-    for (const [name, count] of Object.entries(one) as [K, number][]) total[name] = (total[name] ?? 0) + count;
-  }
-  return total;
 }
 
 /** Returns the `q` quantile (0 to 1) by the nearest-rank method. */

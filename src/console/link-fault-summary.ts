@@ -1,5 +1,6 @@
 /** Derives the sides of a partition, and readable fault labels, from the faults on individual links. */
 import type { LinkFault } from './ports.js';
+import { withZoneNames } from './zones.js';
 
 export class LinkFaultSummary {
   /** Groups of directly or indirectly connected nodes, in node order. */
@@ -8,6 +9,8 @@ export class LinkFaultSummary {
   constructor(
     private readonly nodes: readonly string[],
     private readonly faults: readonly LinkFault[],
+    /** The nodes of each zone. Labels name a zone instead of all its nodes. */
+    private readonly zones: ReadonlyMap<string, readonly string[]> = new Map(),
   ) {
     this.sides = this.#sides();
   }
@@ -26,10 +29,12 @@ export class LinkFaultSummary {
     return { isCut, text: ways.filter((way) => way !== '').join(', ') };
   }
 
-  /** Returns the injected latency that all links of the node share in both directions. */
-  slowMsOf(node: string): number {
-    const others = this.nodes.filter((other) => other !== node);
-    const ways = others.flatMap((other) => [this.#along(node, other), this.#along(other, node)]);
+  /** Returns the injected latency that all links between these nodes and the others share in both directions. */
+  slowMsOf(...group: readonly string[]): number {
+    const others = this.nodes.filter((other) => !group.includes(other));
+    const ways = others.flatMap((other) =>
+      group.flatMap((node) => [this.#along(node, other), this.#along(other, node)]),
+    );
     return ways.length === 0 ? 0 : Math.min(...ways.map((way) => Math.max(0, ...way.map(({ slowMs }) => slowMs))));
   }
 
@@ -60,7 +65,8 @@ export class LinkFaultSummary {
         byText.set(fault.text, [...(byText.get(fault.text) ?? []), [a, b]]);
       }
     }
-    const partition = this.sides.length < 2 ? [] : [this.sides.map((side) => side.join(' ')).join(' | ')];
+    const partition =
+      this.sides.length < 2 ? [] : [this.sides.map((side) => withZoneNames(side, this.zones).join(' ')).join(' | ')];
     return [...partition, ...[...byText].map(([text, links]) => this.#label(text, links))];
   }
 
@@ -70,7 +76,18 @@ export class LinkFaultSummary {
     const node = this.nodes.find((one) => links.every((link) => link.includes(one)));
     if (links.length > 1 && links.length === this.nodes.length - 1 && node !== undefined) return `${node} ${text}`;
     const isAll = links.length > 1 && links.length === (this.nodes.length * (this.nodes.length - 1)) / 2;
-    return `${isAll ? 'every link' : links.map(([a, b]) => `${a}—${b}`).join(', ')} ${text}`;
+    return `${isAll ? 'every link' : this.#linkNames(links).join(', ')} ${text}`;
+  }
+
+  /** Names the links, using one name for two zones if all links between them are included. */
+  #linkNames(links: readonly (readonly [string, string])[]): string[] {
+    const has = (a: string, b: string): boolean => links.some((link) => link.includes(a) && link.includes(b));
+    const names = links.map(([a, b]) => {
+      const [one, other] = [...this.zones].filter(([, nodes]) => nodes.includes(a) || nodes.includes(b));
+      const isComplete = one && other && one[1].every((from) => other[1].every((to) => has(from, to)));
+      return isComplete ? `${one[0]}—${other[0]}` : `${a}—${b}`;
+    });
+    return [...new Set(names)];
   }
 
   #along(from: string, to: string): readonly LinkFault[] {

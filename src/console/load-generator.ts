@@ -1,4 +1,4 @@
-/** Generates the traffic that the console displays, with one client pinned to each node. */
+/** Generates the demo load, with one client pinned to each node. */
 import { LEVELS, type Level } from '../core/level.js';
 import type { LoadSettings } from './api.js';
 import { failureOf } from './event-format.js';

@@ -3,20 +3,26 @@ import type { ClusterLive } from '../core/live/cluster-stats.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { Receipt } from '../core/receipt.js';
-import type { CanaryVerdict, ConflictView, NodeDisplayState } from './api.js';
+import type { CanaryVerdict, ConflictView, NodeDisplayState, NodeUsage } from './api.js';
+
+export interface ConsoleNode {
+  readonly id: string;
+  readonly address: string;
+  readonly zone?: string | undefined;
+}
 
 export interface ConsoleCluster {
   readonly name: string;
   /** Replication factor. */
   readonly replicas: number;
-  readonly nodes: readonly { readonly id: string; readonly address: string }[];
+  /** Empty if the user is not an administrator. */
+  readonly nodes: readonly ConsoleNode[];
   readonly observer: Observer;
-  readonly processes: ProcessFaults;
+  /** Undefined unless the nodes run on this machine. */
+  readonly processes: ProcessFaults | undefined;
   /** Injects network faults between nodes. Undefined if the cluster was started without fault-injection proxies. */
   readonly links: LinkFaults | undefined;
   readonly operator: Operator;
-  /** Removes all link, process, clock and disk faults. Resolves once all nodes can reach each other. */
-  heal(): Promise<void>;
   /** Returns the merged live statistics that the nodes report every second. */
   live(): ClusterLive;
   /** Returns a client that sends all its requests to the given node. */
@@ -49,6 +55,8 @@ export interface ProcessFaults {
   pause(node: string): Promise<void>;
   resume(node: string): Promise<void>;
   restart(node: string): Promise<void>;
+  /** Removes all link, process, clock and disk faults. Resolves once all nodes can reach each other. */
+  heal(): Promise<void>;
 }
 
 /** A fault injected into one direction of a link. */
@@ -72,6 +80,8 @@ export interface LinkFaults {
   restore(a: string, b: string): Promise<void>;
   /** Sets the delay in each direction of every link of the node, replacing any previous delay. */
   slow(node: string, ms: number): Promise<void>;
+  /** Sets the delay in each direction of one link, replacing any previous delay. */
+  slowLink(a: string, b: string, ms: number): Promise<void>;
   /**
    * Partitions the given nodes from the rest of the cluster and reconnects every other cut link. An empty list
    * reconnects all links.
@@ -88,6 +98,8 @@ export interface PolicyStatus {
 /** Administrative calls. Each rejects if no node is reachable. */
 export interface Operator {
   policy(): Promise<PolicyStatus>;
+  /** Returns the release and resource use of the nodes that respond. */
+  usage(): Promise<ReadonlyMap<string, NodeUsage>>;
   /** Changes the cluster's consistency policy, and resolves once the change is complete on all nodes. */
   changePolicy(policy: Policy): Promise<void>;
   /** Returns the newest conflict ledger entries across all nodes, and the total count. */

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { waitUntil } from '../../cluster/processes/wait.js';
-import { judge } from '../../src/bin/console/start-console.js';
+import { judge } from '../../src/bin/console/connect-console.js';
 import { Canary } from '../../src/console/canary.js';
 import type { PinnedClient } from '../../src/console/ports.js';
 import type { Guarantee } from '../../src/core/receipt.js';

@@ -1,5 +1,7 @@
 import { request } from 'node:http';
 import test, { type ExecutionContext } from 'ava';
+import { AdminPool } from '../../src/adapters/grpc/admin/admin-pool.js';
+import { keyStoreOf } from '../../src/bin/console/key-store.js';
 import { TOKEN_HEADER } from '../../src/console/access.js';
 import type { ConsoleView } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
@@ -17,7 +19,9 @@ interface Answer {
 
 async function serve(t: ExecutionContext, cluster = new ScriptedCluster()) {
   const console = new Console(depsFor(cluster));
-  const server = await startConsoleServer({ console, nodes: NODES, token: TOKEN, port: 0 });
+  // No test in this file gets as far as reading a key.
+  const keys = keyStoreOf(new AdminPool({}), [], {});
+  const server = await startConsoleServer({ console, keys, nodes: NODES, token: TOKEN, port: 0 });
   t.teardown(() => server.close());
   const { port } = server;
   const ask = (path: string, headers: Readonly<Record<string, string>> = {}, method = 'GET', body?: string) =>
@@ -201,4 +205,47 @@ test('the number of event streams is limited, and closing one frees a slot', asy
     if (next.status === 200) break;
   }
   for (const { leave } of watchers) leave();
+});
+
+test('the keys and values in the conflict ledger need the token', async (t) => {
+  const { ask, cluster, port } = await serve(t);
+  const conflict = { key: 'secret key', atMs: 0, certainty: 'certain', lost: 'secret 1', kept: 'secret 2' } as const;
+  cluster.operator.conflicts = async () => ({ conflicts: [conflict], count: 1 });
+  t.like(JSON.parse((await ask('/api/state', { [TOKEN_HEADER]: TOKEN })).body), { conflicts: [conflict] });
+  t.notRegex((await ask('/api/state')).body, /secret/);
+  let events = '';
+  for await (const part of (await fetch(`http://127.0.0.1:${port}/api/events`)).body!.pipeThrough(
+    new TextDecoderStream(),
+  )) {
+    events += part;
+    if (events.includes('"conflictCount":1')) break;
+  }
+  t.regex(events, /hidden value/);
+  t.notRegex(events, /secret/);
+});
+
+test('key requests need the token and a valid body', async (t) => {
+  const { ask } = await serve(t);
+  const status = async (body: unknown, headers = {}) =>
+    (
+      await ask(
+        '/api/keys',
+        { 'content-type': 'application/json', [TOKEN_HEADER]: TOKEN, ...headers },
+        'POST',
+        JSON.stringify(body),
+      )
+    ).status;
+  t.is(await status({ do: 'list' }, { [TOKEN_HEADER]: '' }), 401);
+  t.is(await status({ do: 'list' }, { 'sec-fetch-site': 'cross-site' }), 403);
+  t.is(await status({}, { 'content-length': String(2 ** 30) }), 413);
+  const save = { do: 'save', key: 'k', expect: 'absent', format: 'json', text: '1' };
+  const mistakes = [
+    { do: 'drop' },
+    { key: '' },
+    { expect: undefined },
+    { format: 'xml' },
+    { text: '{' },
+    { ttlMs: -1 },
+  ];
+  for (const mistake of mistakes) t.is(await status({ ...save, ...mistake }), 400, JSON.stringify(mistake));
 });

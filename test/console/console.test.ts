@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import type { ConsoleView, LinkState } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
+import { parseControl } from '../../src/console/control-request.js';
 import { NODES, depsFor, ScriptedCluster } from './scripted-cluster.js';
 
 const WAIT_MS = 20_000;
@@ -123,4 +124,56 @@ test('the demo load uses each key at one consistency level only', async (t) => {
   t.true(await waitUntil(() => new Set(cluster.requests.map(({ level }) => level)).size === 3, WAIT_MS));
   const keys = new Set(cluster.requests.map(({ key }) => key));
   t.is(new Set(cluster.requests.map(({ key, level }) => `${key} ${level}`)).size, keys.size);
+});
+
+test('a standalone console sends no request and refuses the tour until the demo load is on', async (t) => {
+  const cluster = new ScriptedCluster();
+  const console = new Console({ ...depsFor(cluster), isStandalone: true });
+  t.teardown(() => console.close());
+  console.listen({ view: () => undefined, second: () => undefined });
+  const nextSecond = async (): Promise<void> => {
+    const { length } = console.history();
+    t.true(await waitUntil(() => console.history().length > length, WAIT_MS));
+  };
+  await t.throwsAsync(console.control({ do: 'tour', step: 0, page: 'p' }), { message: /Turn on the demo load/ });
+  await nextSecond();
+  t.deepEqual(cluster.requests, []);
+  const { load } = console.view();
+  await console.control({ do: 'load', settings: { ...load, running: true } });
+  for (const prefix of ['console/load/', 'console/canary/'])
+    t.true(await waitUntil(() => cluster.requests.some(({ key }) => key.startsWith(prefix)), WAIT_MS));
+  await console.control({ do: 'load', settings: load });
+  const sent = cluster.requests.length;
+  await nextSecond();
+  t.is(cluster.requests.length, sent);
+});
+
+function startedWithZones(t: ExecutionContext) {
+  const cluster = new ScriptedCluster();
+  cluster.nodes = cluster.nodes.map((node) => ({ ...node, zone: node.id === 'n3' ? 'us' : 'eu' }));
+  const { console } = started(t, cluster);
+  return { cluster, console, control: async (body: object) => console.control(parseControl(body, NODES)) };
+}
+
+test('a process fault on a zone affects only those of its nodes that it applies to', async (t) => {
+  const { cluster, console, control } = startedWithZones(t);
+  await control({ do: 'kill', node: 'n1' });
+  await control({ do: 'kill', zone: 'eu' });
+  t.deepEqual(inForce(console.view()), ['eu down']);
+  await control({ do: 'restart', node: 'n2' });
+  await control({ do: 'restart', zone: 'eu' });
+  t.deepEqual(cluster.asked, ['down n1', 'down n2', 'up n2', 'up n1']);
+  await t.throwsAsync(control({ do: 'kill', zone: 'ap' }), { message: /no zone "ap". Use one of eu, us/ });
+  await t.throwsAsync(control({ do: 'cut', zone: 'eu', otherZone: 'eu' }), { code: 'INVALID_ARGUMENT' });
+});
+
+test('a link fault on a zone leaves the links inside it alone', async (t) => {
+  const { console, control } = startedWithZones(t);
+  await control({ do: 'slow', zone: 'eu', ms: 50 });
+  t.deepEqual(linkStates(console.view()), { 'n1-n2': 'up', 'n1-n3': 'hurt', 'n2-n3': 'hurt' });
+  t.deepEqual(console.view().zones[0], { name: 'eu', nodes: ['n1', 'n2'], slowMs: 50 });
+  await control({ do: 'cut', zone: 'eu', otherZone: 'us' });
+  t.deepEqual(inForce(console.view()), ['eu | us']);
+  await control({ do: 'mend', zone: 'eu', otherZone: 'us' });
+  t.deepEqual(inForce(console.view()), []);
 });

@@ -18,11 +18,7 @@ class DeadEnd extends Writable {
 
 test('a browser tab that stops reading its event stream is disconnected', async (t) => {
   const cluster = new ScriptedCluster();
-  const long = 'x'.repeat(3_000_000);
-  cluster.operator.conflicts = async () => ({
-    conflicts: [{ key: 'key', atMs: 0, certainty: 'certain', lost: long, kept: 'y' }],
-    count: 1,
-  });
+  cluster.insides.set('n1', 'x'.repeat(3_000_000));
   const console = new Console(depsFor(cluster));
   t.teardown(() => console.close());
   const response = new DeadEnd();

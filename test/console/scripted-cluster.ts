@@ -3,6 +3,7 @@ import type { ConsoleDeps } from '../../src/console/console.js';
 import type {
   PinnedClient,
   ConsoleCluster,
+  ConsoleNode,
   LinkFault,
   LinkFaults,
   NodeObservation,
@@ -19,7 +20,7 @@ export const NODES = ['n1', 'n2', 'n3'];
 export class ScriptedCluster implements ConsoleCluster {
   readonly name = 'scripted';
   readonly replicas = 3;
-  readonly nodes = NODES.map((id, index) => ({ id, address: `127.0.0.1:${7401 + index}` }));
+  nodes: readonly ConsoleNode[] = NODES.map((id, index) => ({ id, address: `127.0.0.1:${7401 + index}` }));
   /** The actions received, in order. */
   readonly asked: string[] = [];
   /** The reads and writes received, in order. */
@@ -69,6 +70,7 @@ export class ScriptedCluster implements ConsoleCluster {
         this.asked.push(`slow ${node} ${ms}`);
         for (const other of others([node])) bothWays(node, other, ms === 0 ? undefined : `+${ms} ms`);
       },
+      slowLink: async (a, b, ms) => bothWays(a, b, ms === 0 ? undefined : `+${ms} ms`),
       isolate: async (apart) => {
         this.asked.push(`apart ${apart.join(' ')}`);
         this.linkFaults = this.linkFaults.filter(({ isCut }) => !isCut);
@@ -96,6 +98,7 @@ export class ScriptedCluster implements ConsoleCluster {
   };
 
   readonly processes = {
+    heal: () => this.heal(),
     kill: (id: string) => this.#becomes(id, 'down'),
     pause: (id: string) => this.#becomes(id, 'paused'),
     resume: (id: string) => this.#becomes(id, 'up'),
@@ -105,6 +108,7 @@ export class ScriptedCluster implements ConsoleCluster {
   readonly operator: Operator = {
     policy: async () => ({ policy: this.policyNow, isSettled: true }),
     changePolicy: async (policy: Policy): Promise<void> => void (this.policyNow = policy),
+    usage: async () => new Map(),
     conflicts: async () => ({ conflicts: [], count: 0 }),
   };
 

@@ -4,7 +4,7 @@ import type { Credentials } from '../../ports/tls.js';
 import type { NodesOptions } from '../arguments.js';
 import { locateCluster, locateNodes, usesClusterFile } from './locate-cluster.js';
 
-interface ObservedNodes {
+export interface ObservedNodes {
   /** gRPC addresses, which bypass any fault-injection proxies. */
   readonly seeds: readonly string[];
   readonly credentials: Credentials;

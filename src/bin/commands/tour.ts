@@ -37,7 +37,7 @@ async function tour(_options: object, output: Output): Promise<void> {
 }
 
 async function stageOn(cluster: ChaosCluster): Promise<TourCluster & { close(): Promise<void> }> {
-  const operator = operatorOf((await readClusterFile(cluster.file))!);
+  const operator = operatorOf((await readClusterFile(cluster.file))!.topology.nodes);
   const callers = new Map(cluster.nodes.map(({ id, address }) => [id, pinnedCaller(id, address)]));
   const ids = [...callers.keys()];
   return {

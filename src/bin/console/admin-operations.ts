@@ -1,10 +1,10 @@
-/** Lets the web console read and change the consistency policy and list write conflicts, through the Admin service. */
-import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+/** The console's calls to the Admin service: the consistency policy, resource use and write conflicts. */
 import { AdminClient } from '../../adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../adapters/wire/value-codec.js';
 import type { ConflictView } from '../../console/api.js';
-import type { Operator } from '../../console/ports.js';
+import type { ConsoleNode, Operator } from '../../console/ports.js';
 import { retryableRefusal } from '../../core/errors.js';
+import { toJson } from '../../core/json-value.js';
 import type { Credentials } from '../../ports/tls.js';
 import type { ReportedConflict, ReportedSide } from '../../ports/admin.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
@@ -19,14 +19,26 @@ const CHANGE_TIMEOUT_MS = 60_000;
 const PAGE = 1_000;
 const VALUE_SHOWN_MAX = 60;
 
-export function operatorOf(cluster: ClusterFile, credentials?: Credentials): Operator & { close(): Promise<void> } {
+export function operatorOf(
+  nodes: readonly ConsoleNode[],
+  credentials?: Credentials,
+): Operator & { close(): Promise<void> } {
   const codec = new MsgpackValueCodec();
-  const clients = cluster.topology.nodes.map(({ address }) => new AdminClient(address, codec, credentials));
+  const clients = nodes.map(({ address }) => new AdminClient(address, codec, credentials));
   return {
     policy: async () => {
       const reports = await answered(clients.map((client) => client.status(ASK_TIMEOUT_MS)));
       const { policy, settled: isSettled } = latestPolicyStatus(reports.map(policyStatusFromReport))!;
       return { policy, isSettled };
+    },
+    usage: async () => {
+      const reports = await answered(clients.map((client) => client.status(ASK_TIMEOUT_MS)));
+      return new Map(
+        reports.map(({ node, release, keys, diskBytes, memoryBytes }) => [
+          node,
+          { version: release || undefined, keys, diskBytes, memoryBytes },
+        ]),
+      );
     },
     changePolicy: async (policy) => {
       const client = await firstAnswering(clients);
@@ -51,7 +63,7 @@ async function answered<T>(asked: readonly Promise<T>[]): Promise<[T, ...T[]]> {
   const ended = await Promise.allSettled(asked);
   const [first, ...rest] = ended.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   if (first !== undefined) return [first, ...rest];
-  throw (ended[0] as PromiseRejectedResult).reason;
+  throw (ended[0] as PromiseRejectedResult | undefined)?.reason ?? retryableRefusal('UNAVAILABLE', 'No node is known.');
 }
 
 async function firstAnswering(clients: readonly AdminClient[]): Promise<AdminClient> {
@@ -66,6 +78,6 @@ function viewOf({ key, discarded, winner, certain, heldBy, seenAtMs }: ReportedC
 }
 
 function shown({ value, deleted, valueBytes }: ReportedSide): string {
-  const text = deleted ? 'a deletion' : value === undefined ? `${valueBytes} bytes` : JSON.stringify(value);
+  const text = deleted ? 'a deletion' : value === undefined ? `${valueBytes} bytes` : JSON.stringify(toJson(value));
   return text.length > VALUE_SHOWN_MAX ? `${text.slice(0, VALUE_SHOWN_MAX)}…` : text;
 }

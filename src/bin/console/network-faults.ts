@@ -24,6 +24,7 @@ export function linkFaultsOf(target: ChaosTarget): LinkFaults {
     cut: (a, b) => bothWays(a, b, (from, to) => controls.cut(from, to)),
     restore: (a, b) => bothWays(a, b, (from, to) => controls.healLink(from, to)),
     slow: (node, ms) => bothWays(node, EVERY_NODE, (from, to) => controls.latency({ from, to, ms })),
+    slowLink: (a, b, ms) => bothWays(a, b, (from, to) => controls.latency({ from, to, ms })),
     isolate: (apart) => {
       const others = network.nodes.filter((id) => !apart.includes(id));
       return apart.length === 0 ? controls.join() : controls.partition(`${apart.join(' ')} | ${others.join(' ')}`);

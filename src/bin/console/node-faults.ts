@@ -34,14 +34,18 @@ export function observerOf(cluster: ClusterFile, credentials?: Credentials): Obs
 }
 
 /** Maps a responding node's status to the state that the console displays. */
-function shownOf({ ready, phase, joining }: ProcessStatus): NodeObservation['state'] {
+export function shownOf({
+  ready,
+  phase,
+  joining,
+}: Pick<ProcessStatus, 'ready' | 'phase' | 'joining'>): NodeObservation['state'] {
   if (joining === true) return 'joining';
   if (phase === 'in doubt' || phase === 'learning') return 'learning';
   if (phase === 'catching up') return 'starting';
   return ready ? 'up' : 'not-ready';
 }
 
-export function processesOf(cluster: ClusterFile): Processes & ProcessFaults {
+export function processesOf(cluster: ClusterFile): Processes & Omit<ProcessFaults, 'heal'> {
   const found = (id: string): RunFile | undefined => runningNode(folderOf(cluster, nodeNamed(cluster.topology, id)));
   const running = (id: string): RunFile => {
     const run = found(id);

@@ -1,33 +1,20 @@
-/** Connects the web console to a local cluster and starts its HTTP server. */
-import { checkLinearizability } from '../../../chaos/checkers/linearizability.js';
-import { pairOperations } from '../../../chaos/checkers/operation.js';
-import type { HistoryChecker } from '../../console/ports.js';
+/** Starts the console's HTTP server, and reconnects the console when the cluster's membership changes. */
 import { randomBytes } from 'node:crypto';
-import { Network } from '../../../chaos/network.js';
-import { healAllFaults } from '../../../chaos/heal-cluster.js';
-import type { Tls } from '../../ports/tls.js';
-import { reloadTopology, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { isDeepStrictEqual } from 'node:util';
+import type { Network } from '../../../chaos/network.js';
 import { nextFreePort } from '../../../cluster/processes/ports.js';
+import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
-import { ClusterWatch } from '../../adapters/grpc/admin/cluster-watch.js';
-import { systemClock } from '../../adapters/system/system-clock.js';
-import { Console } from '../../console/console.js';
-import { startConsoleServer, type ServedConsole } from '../../console/console-server.js';
-import { linkFaultsOf } from './network-faults.js';
-import { observerOf, processesOf } from './node-faults.js';
-import { operatorOf } from './admin-operations.js';
-import { policyNoteOf } from './tour-policy-restore.js';
-import { pinnedCaller, type PinnedCaller } from './single-node-client.js';
+import { startConsoleServer } from '../../console/console-server.js';
+import type { Credentials, Tls } from '../../ports/tls.js';
+import { connectConsole } from './connect-console.js';
+import { localTarget, type ConsoleTarget, type TargetSource } from './console-target.js';
 
 const CONSOLE_PORT_FIRST = 7600;
 const TOKEN_BYTES = 24;
-/** Search budget of the live linearizability check (about 100 ms). If it runs out, the verdict is `undecided`. */
-const JUDGE_BUDGET = 4_000;
+const MEMBERSHIP_POLL_MS = 1_000;
 
-interface StartConsoleOptions {
-  readonly cluster: ClusterFile;
-  /** The cluster's proxies, or undefined if it runs without them. */
-  readonly network: Network | undefined;
+interface ListenOptions {
   readonly host?: string | undefined;
   /** TLS certificate for serving the console over HTTPS to other machines. */
   readonly tls?: Tls | undefined;
@@ -35,105 +22,75 @@ interface StartConsoleOptions {
   readonly port?: number | undefined;
 }
 
+interface StartConsoleOptions extends ListenOptions {
+  readonly cluster: ClusterFile;
+  /** The cluster's proxies, or undefined if it runs without them. */
+  readonly network: Network | undefined;
+}
+
+interface ServeConsoleOptions extends ListenOptions {
+  readonly source: TargetSource;
+  readonly credentials: Credentials;
+  readonly isStandalone: boolean;
+}
+
 export interface RunningConsole {
   /** The console's URL, including its access token. */
   readonly url: string;
+  /** The cluster as it was when the console started. */
+  readonly target: ConsoleTarget;
   close(): Promise<void>;
 }
 
-/** Interval at which the cluster file is polled for membership changes. */
-const MEMBERSHIP_POLL_MS = 1_000;
+/** Starts the console of a cluster that this process runs, with the demo load on. */
+export async function startConsole({ cluster, network, ...listen }: StartConsoleOptions): Promise<RunningConsole> {
+  const credentials = await clientCredentials(cluster);
+  return serveConsole({ ...listen, source: localTarget(cluster, network?.url), credentials, isStandalone: false });
+}
 
-/** Starts the console. Rejects with the socket error if the server cannot listen. */
-export async function startConsole(options: StartConsoleOptions): Promise<RunningConsole> {
-  const { host, port } = options;
-  let shown = await shownCluster(options);
-  const server = await startConsoleServer({
-    ...shown,
-    token: randomBytes(TOKEN_BYTES).toString('base64url'),
-    host,
-    tls: options.tls,
-    port: port ?? (await nextFreePort(CONSOLE_PORT_FIRST, new Set())),
+/** Starts a console. Rejects with the socket error if the server cannot listen. */
+export async function serveConsole(options: ServeConsoleOptions): Promise<RunningConsole> {
+  const { source, credentials, isStandalone, host, tls } = options;
+  let target = await source();
+  let shown = await connectConsole(target, credentials, isStandalone);
+  const token = randomBytes(TOKEN_BYTES).toString('base64url');
+  const port = options.port ?? (await nextFreePort(CONSOLE_PORT_FIRST, new Set()));
+  const server = await startConsoleServer({ ...shown, token, host, tls, port }).catch(async (error: unknown) => {
+    await shown.console.close();
+    await shown.disconnect();
+    throw error;
   });
-  let following: Promise<void> | undefined;
   const follow = async (): Promise<void> => {
-    const cluster = { file: options.cluster.file, topology: reloadTopology(options.cluster) };
-    if (cluster.topology.nodes.map(({ id }) => id).join() === shown.nodes.join()) return;
-    const network = options.network && (await Network.attach(options.network.url, cluster.topology));
+    const next = await source();
+    if (isDeepStrictEqual(shapeOf(next), shapeOf(target))) return;
     const before = shown;
-    shown = await shownCluster({ cluster, network });
+    shown = await connectConsole(next, credentials, isStandalone);
+    target = next;
     await shown.console.control({ do: 'load', settings: before.console.view().load });
     server.show(shown);
     await before.console.close();
-    await before.close();
+    await before.disconnect();
   };
+  let following: Promise<void> | undefined;
   // Ignore errors and retry at the next poll: a joining node's proxies may not exist yet.
   const timer = setInterval(() => {
     following ??= follow()
-      .then(nothing, nothing)
+      .catch(() => undefined)
       .finally(() => (following = undefined));
   }, MEMBERSHIP_POLL_MS).unref();
   return {
     url: server.url,
+    target,
     close: async () => {
       clearInterval(timer);
       await following;
-      // Close the server before the clients, because closing it uses them to undo an unfinished guided tour.
       await server.close();
-      await shown.close();
+      await shown.disconnect();
     },
   };
 }
 
-function nothing(): void {}
-
-/** Creates a console for the current set of nodes, with a function that closes its connections. */
-async function shownCluster({
-  cluster,
-  network,
-}: Pick<StartConsoleOptions, 'cluster' | 'network'>): Promise<ServedConsole & { close(): Promise<void> }> {
-  const { name, replicas, nodes } = cluster.topology;
-  const callers: PinnedCaller[] = [];
-  const credentials = await clientCredentials(cluster);
-  const operator = operatorOf(cluster, credentials);
-  const processes = processesOf(cluster);
-  const faultTarget = { targets: nodes, processes, credentials };
-  const watched = nodes.map((node) => ({ node: node.id, address: node.address }));
-  const watch = new ClusterWatch({ nodes: watched, clock: systemClock, credentials });
-  const console = new Console({
-    cluster: {
-      name,
-      replicas,
-      nodes,
-      links: network === undefined ? undefined : linkFaultsOf({ ...faultTarget, network }),
-      operator,
-      live: () => watch.now(),
-      observer: observerOf(cluster, credentials),
-      processes,
-      heal: () => healAllFaults({ ...faultTarget, network }),
-      caller: (id) => {
-        const caller = pinnedCaller(id, nodes.find((node) => node.id === id)!.address, credentials);
-        callers.push(caller);
-        return caller;
-      },
-    },
-    judge,
-    clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() },
-    random: () => Math.random(),
-    policyNote: policyNoteOf(cluster),
-  });
-  const close = async (): Promise<void> => {
-    watch.stop();
-    await Promise.all([...callers, operator].map((each) => each.close()));
-  };
-  return { console, nodes: nodes.map(({ id }) => id), close };
+/** The parts of a target whose change requires a new console. */
+function shapeOf({ replicas, nodes, local }: ConsoleTarget): unknown {
+  return [replicas, nodes.map(({ id, address, zone }) => [id, address, zone]), local?.proxyUrl];
 }
-
-/** Checks whether the test reads and writes that the web console has recorded are linearizable. */
-export const judge: HistoryChecker = (events) => {
-  const { verdict, checkedOperations, violations } = checkLinearizability(pairOperations(events), {
-    budget: JUDGE_BUDGET,
-  });
-  const [first] = violations;
-  return { verdict, checked: checkedOperations, ...(first === undefined ? {} : { explanation: first.explanation }) };
-};

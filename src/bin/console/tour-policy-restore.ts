@@ -26,7 +26,7 @@ export function policyNoteOf(cluster: ClusterFile): SavedPolicy {
 export async function restorePolicyAfterTour(cluster: ClusterFile, output: Output): Promise<void> {
   const before = readSavedPolicy(cluster);
   if (before === undefined) return;
-  const operator = operatorOf(cluster, await clientCredentials(cluster));
+  const operator = operatorOf(cluster.topology.nodes, await clientCredentials(cluster));
   try {
     const { policy } = await operator.policy();
     if (policy !== before) await operator.changePolicy(before);

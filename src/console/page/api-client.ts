@@ -1,12 +1,14 @@
 /** Browser client for the console's HTTP API. */
 import type { ConsoleView, Control, SecondView } from '../api.js';
+import type { KeyReplies, KeyRequest } from '../keys/key-api.js';
+import type { Source } from './source-switch.js';
 
 const TOKEN_HEADER = 'x-fulcrum-token';
 const TOKEN_KEPT_AS = 'fulcrum-token';
 
 interface Listener {
   view(view: ConsoleView): void;
-  seconds(seconds: readonly SecondView[]): void;
+  seconds(source: Source, seconds: readonly SecondView[]): void;
   /** Called when the event stream connects or disconnects. */
   connected(isConnected: boolean): void;
   notice(text: string): void;
@@ -22,7 +24,8 @@ export function subscribeToConsole(listener: Listener): void {
     source.addEventListener(name, (event: MessageEvent<string>) => use(JSON.parse(event.data)));
   };
   on('view', (data) => listener.view(data as ConsoleView));
-  on('seconds', (data) => listener.seconds(data as SecondView[]));
+  on('seconds', (data) => listener.seconds('demo', data as SecondView[]));
+  on('traffic', (data) => listener.seconds('traffic', data as SecondView[]));
   on('notice', (data) => {
     source.close();
     listener.notice((data as { readonly text: string }).text);
@@ -45,14 +48,31 @@ export function hasToken(): boolean {
 
 /** Sends an operator action. Rejects with a message suitable for display. */
 export async function control(what: Control): Promise<void> {
-  const answer = await fetch('/api/control', {
-    method: 'POST',
-    headers: { 'content-type': 'application/json', [TOKEN_HEADER]: sessionStorage.getItem(TOKEN_KEPT_AS) ?? '' },
-    body: JSON.stringify(what),
-    // Deliver the request even if the page is closing.
-    keepalive: true,
+  // `keepalive` delivers the request even if the page is closing.
+  await call('/api/control', { method: 'POST', body: JSON.stringify(what), keepalive: true });
+}
+
+export function askKeys<R extends KeyRequest>(request: R): Promise<KeyReplies[R['do']]> {
+  return call('/api/keys', { method: 'POST', body: JSON.stringify(request) });
+}
+
+/** Fetches the state with the keys and values that the event stream hides. */
+export function fetchState(): Promise<ConsoleView> {
+  return call('/api/state', {});
+}
+
+export function errorText(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+async function call<T>(path: string, request: RequestInit): Promise<T> {
+  const headers = { 'content-type': 'application/json', [TOKEN_HEADER]: sessionStorage.getItem(TOKEN_KEPT_AS) ?? '' };
+  const answer = await fetch(path, { ...request, headers }).catch((cause: unknown) => {
+    throw new Error('The console did not respond, so the outcome is unknown. Check that it is still running.', {
+      cause,
+    });
   });
-  if (answer.ok) return;
-  const { error } = (await answer.json()) as { readonly error: { readonly message: string } };
-  throw new Error(error.message);
+  const body: unknown = await answer.json();
+  if (answer.ok) return body as T;
+  throw new Error((body as { readonly error: { readonly message: string } }).error.message);
 }

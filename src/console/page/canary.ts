@@ -19,7 +19,13 @@ const PLAIN: Readonly<Record<CanaryVerdict, string>> = {
 export class CanaryPanel {
   readonly #root = byId('canary');
 
-  show({ canary }: ConsoleView): void {
+  show({ canary, load }: ConsoleView): void {
+    // A violation stays visible after the check has stopped.
+    if (!load.running && canary.claims !== 'invalid') {
+      return this.#root.replaceChildren(
+        el('p', { class: 'hint' }, 'The check writes a key, so it runs only with the demo load.'),
+      );
+    }
     const { claims, plain, operations, vouched, failed, seconds, explanation } = canary;
     const [mark, text] = CLAIMS[claims];
     this.#root.replaceChildren(

@@ -34,3 +34,8 @@ export function isolatedPoints(column: ArrayLike<number | null | undefined>): nu
     (index) => isThere(index) && !isThere(index - 1) && !isThere(index + 1),
   );
 }
+
+/** Returns the share of stale reads, or undefined if no read was checked or some could not be. */
+export function staleShareOf({ stale, reads, unverified = 0 }: LevelMetrics): number | undefined {
+  return reads === 0 || unverified > 0 ? undefined : stale / reads;
+}

@@ -4,7 +4,8 @@ import type { Level } from '../../core/level.js';
 import type { ConsoleView, FaultView, LevelMetrics, SecondView } from '../api.js';
 import { byId, el } from './dom.js';
 import { milliseconds, share } from './format.js';
-import { columnsOf, isolatedPoints } from './chart-series.js';
+import { columnsOf, isolatedPoints, staleShareOf } from './chart-series.js';
+import type { Source } from './source-switch.js';
 
 /** Global defined by the /uplot.js script. */
 declare const uPlot: typeof uPlotType;
@@ -13,9 +14,11 @@ const LEVELS: readonly Level[] = ['ONE', 'QUORUM', 'ALL'];
 const DASHES: Readonly<Record<Level, number[]>> = { ONE: [2, 3], QUORUM: [], ALL: [9, 4] };
 const SHOWN_SECONDS = 120;
 /** Ticks of the time axis, in seconds ago. */
-const MOMENTS = [120, 90, 60, 30, 0];
+const MOMENTS = [120, 60, 0];
 const AXIS_WIDTH = 56;
 const RIGHT = 16;
+/** Cached reads take no measurable time at the node, so they are drawn at the bottom of the logarithmic axis. */
+const LATENCY_MS_MIN = 0.05;
 
 // `uPlot.Scale.Distr.Logarithmic`, which exists as a type only.
 // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
@@ -29,7 +32,8 @@ interface Kind {
   readonly lines: readonly Read[];
   readonly scale: uPlotType.Scale;
   readonly label: (value: number) => string;
-  readonly ticks: readonly number[];
+  /** Default: zero, half and the top of the axis. */
+  readonly ticks?: readonly number[];
 }
 
 const SHARES: uPlotType.Scale = { range: [0, 1.02] };
@@ -37,13 +41,20 @@ const KINDS: readonly Kind[] = [
   {
     target: 'chart-latency',
     height: 150,
-    lines: [({ p50 }) => p50, ({ p99 }) => p99],
+    lines: [({ p50 }) => p50 && Math.max(LATENCY_MS_MIN, p50), ({ p99 }) => p99 && Math.max(LATENCY_MS_MIN, p99)],
     scale: {
       distr: LOGARITHMIC,
       range: (_, least, most) => [Math.min(0.5, least || 0.5), Math.max(20, most || 20) * 1.1],
     },
     label: (value) => milliseconds(value).replace(/\.0+ /, ' '),
     ticks: [0.1, 1, 10, 100, 1_000, 10_000],
+  },
+  {
+    target: 'chart-rate',
+    height: 104,
+    lines: [({ perSecond }) => perSecond],
+    scale: { range: (_, __, most) => [0, roundedUp(Math.max(10, most || 0))] },
+    label: (value) => value.toLocaleString('en', { notation: 'compact' }),
   },
   {
     target: 'chart-answered',
@@ -56,7 +67,7 @@ const KINDS: readonly Kind[] = [
   {
     target: 'chart-stale',
     height: 104,
-    lines: [({ stale, reads }) => share(stale, reads)],
+    lines: [staleShareOf],
     scale: SHARES,
     label: (value) => `${Math.round(value * 100)} %`,
     ticks: [0, 0.5, 1],
@@ -64,7 +75,8 @@ const KINDS: readonly Kind[] = [
 ];
 
 export class Charts {
-  #seconds: SecondView[] = [];
+  readonly #seconds: Record<Source, SecondView[]> = { traffic: [], demo: [] };
+  #source: Source = 'traffic';
   #faults: readonly FaultView[] = [];
   #plots: uPlotType[] = [];
   readonly #timeline = byId('timeline');
@@ -86,18 +98,17 @@ export class Charts {
     this.#draw();
   }
 
-  add(seconds: readonly SecondView[]): void {
-    const last = this.#seconds.at(-1)?.atMs ?? 0;
-    this.#seconds.push(...seconds.filter(({ atMs }) => atMs > last));
-    this.#seconds = this.#seconds.slice(-2 * SHOWN_SECONDS);
-    this.#draw();
+  add(source: Source, seconds: readonly SecondView[]): void {
+    const known = this.#seconds[source];
+    const last = known.at(-1)?.atMs ?? 0;
+    this.#seconds[source] = [...known, ...seconds.filter(({ atMs }) => atMs > last)].slice(-2 * SHOWN_SECONDS);
   }
 
-  show({ faults, nowMs }: ConsoleView): void {
+  show({ faults, nowMs }: ConsoleView, source: Source): void {
     this.#offsetMs = nowMs - Date.now();
     this.#faults = faults;
-    this.#drawTimeline();
-    for (const plot of this.#plots) plot.redraw(false);
+    this.#source = source;
+    this.#draw();
   }
 
   #make(): void {
@@ -124,7 +135,7 @@ export class Charts {
           ...axis,
           font,
           size: AXIS_WIDTH,
-          splits: (_, __, least, most) => ticks.filter((tick) => tick >= least && tick <= most),
+          splits: (_, __, least, most) => ticks?.filter((tick) => tick >= least && tick <= most) ?? [0, most / 2, most],
           values: (_, at) => at.map(label),
           filter: (_, at) => at,
         },
@@ -157,7 +168,7 @@ export class Charts {
 
   #draw(): void {
     for (const [index, { lines }] of KINDS.entries()) {
-      const { times, columns } = columnsOf(this.#seconds, LEVELS, lines);
+      const { times, columns } = columnsOf(this.#seconds[this.#source], LEVELS, lines);
       this.#plots[index]?.setData([times, ...columns] as uPlotType.AlignedData);
     }
     this.#drawTimeline();
@@ -216,6 +227,12 @@ export class Charts {
     this.#timeline.style.height = `${Math.max(1, Math.min(3, rowEnds.length)) * 20}px`;
     this.#timeline.replaceChildren(...marks);
   }
+}
+
+/** Rounds up to one significant digit. */
+function roundedUp(value: number): number {
+  const unit = 10 ** Math.floor(Math.log10(value));
+  return Math.ceil(value / unit) * unit;
 }
 
 function momentText(before: number): string {

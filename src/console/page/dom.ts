@@ -42,6 +42,14 @@ export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
 
+/** Replaces the children only if they changed, so that a text selection survives an update. */
+export function setChildren(element: Element, children: readonly Element[]): void {
+  const isSame =
+    children.length === element.children.length &&
+    children.every((child, i) => child.isEqualNode(element.children[i]!));
+  if (!isSame) element.replaceChildren(...children);
+}
+
 export function button(label: string, act: () => void, attributes: Attributes = {}): HTMLButtonElement {
   const made = el('button', { type: 'button', class: 'button', ...attributes }, label);
   made.addEventListener('click', act);

@@ -2,6 +2,7 @@
 
 export function milliseconds(value: number | undefined): string {
   if (value === undefined) return '–';
+  if (value < 0.01) return '< 0.01 ms';
   if (value >= 1_000) return `${(value / 1_000).toFixed(1)} s`;
   return `${value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2)} ms`;
 }
@@ -14,10 +15,20 @@ export function percent(share: number | undefined): string {
 }
 
 export function ago(ms: number): string {
+  return ms < 1_500 ? 'now' : `${duration(ms)} ago`;
+}
+
+export function duration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));
-  if (seconds < 2) return 'now';
-  if (seconds < 90) return `${seconds} s ago`;
-  return seconds < 5_400 ? `${Math.round(seconds / 60)} min ago` : `${Math.round(seconds / 3_600)} h ago`;
+  if (seconds < 90) return `${seconds} s`;
+  if (seconds < 5_400) return `${Math.round(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.round(seconds / 3_600)} h` : `${Math.round(seconds / 86_400)} d`;
+}
+
+export function bytes(count: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, count)) / 10));
+  return `${Number((count / 1_024 ** power).toPrecision(3))} ${units[power]!}`;
 }
 
 export function share(part: number, whole: number): number | undefined {

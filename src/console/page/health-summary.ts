@@ -1,6 +1,7 @@
 /** Page header: a one-line health summary and the heal button. */
 import type { ConsoleView, NodeView } from '../api.js';
 import { byId, setText, set } from './dom.js';
+import { plural } from './format.js';
 
 export class HealthSummary {
   readonly #where = byId('where');
@@ -9,10 +10,12 @@ export class HealthSummary {
   #isConnected = false;
 
   show(view: ConsoleView): void {
-    const { cluster, nodes } = view;
-    setText(this.#where, `${cluster.name} · ${nodes.length} nodes · ${cluster.replicas} replicas per key`);
+    const { cluster, nodes, zones } = view;
+    const inZones = zones.length === 0 ? '' : ` in ${plural(zones.length, 'zone')}`;
+    const size = `${plural(nodes.length, 'node')}${inZones} · ${plural(cluster.replicas, 'replica')} per key`;
+    setText(this.#where, `${cluster.name} · ${cluster.canMonitor ? size : 'monitoring needs the admin permission'}`);
     this.#say(problemOf(view));
-    set(this.#heal, { hidden: faultsNow(view).length === 0 });
+    set(this.#heal, { hidden: !cluster.canKill || faultsNow(view).length === 0 });
   }
 
   connected(isConnected: boolean): void {
@@ -29,7 +32,7 @@ export class HealthSummary {
 /** Summarizes the current problems, injected faults first. Returns undefined if the cluster is healthy. */
 function problemOf(view: ConsoleView): string | undefined {
   const { nodes, links, sides } = view;
-  const partition = sides.length > 1 ? sides.map((side) => side.join(' ')).join(' | ') : undefined;
+  const partition = sides.length > 1 ? faultsNow(view).find((label) => label.includes(' | ')) : undefined;
   // During a partition, unready nodes and lost links are expected, so they are not listed.
   const isInTrouble = ({ state }: NodeView): boolean =>
     ['silent', 'starting', 'learning', 'joining'].includes(state) || (state === 'not-ready' && partition === undefined);

@@ -1,8 +1,11 @@
 /** Table that compares the consistency levels by latency, staleness and success rate, on shared axes. */
 import type { Level } from '../../core/level.js';
 import type { ConsoleView, LevelMetrics, ExpectedGuarantee, PerLevel, CounterfactualView } from '../api.js';
-import { byId, el, setText, set } from './dom.js';
+import { staleShareOf } from './chart-series.js';
+import { byId, el, setText } from './dom.js';
 import { milliseconds, percent, plural, share } from './format.js';
+import { Meter } from './meter.js';
+import type { Source } from './source-switch.js';
 
 const LEVELS: readonly Level[] = ['ONE', 'QUORUM', 'ALL'];
 /** The latency axis is logarithmic. */
@@ -11,6 +14,8 @@ const AXIS_TO_MS = 2_000;
 const TICKS_MS = [1, 10, 100, 1_000];
 
 const CAPTIONS = ['latency', 'stale reads', 'success rate', 'linearizable'] as const;
+
+type Measured = Pick<ConsoleView, 'levels' | 'promises'>;
 
 export class Levels {
   readonly #rows: readonly Row[];
@@ -28,15 +33,12 @@ export class Levels {
     );
   }
 
-  show(view: ConsoleView): void {
-    const { load, levels, wouldHave } = view;
-    for (const row of this.#rows) row.show(view);
-    this.#explain(view.promises);
-    const isQuiet = LEVELS.every((level) => levels[level].answered + levels[level].failed === 0);
-    const quiet = load.running ? '' : 'no traffic: turn on the load';
-    const sampled = wouldHave.QUORUM.asked;
-    const hollow = sampled > 0 ? `; outlines: estimates from ${plural(sampled, 'sampled read')}` : '';
-    setText(this.#note, isQuiet ? quiet : `last ten seconds, measured at the clients${hollow}`);
+  show(view: ConsoleView, source: Source): void {
+    const measured = source === 'demo' ? view : view.traffic;
+    for (const row of this.#rows) row.show(view, measured, source);
+    this.#explain(measured.promises);
+    setText(this.#note, noteOf(view, measured, source));
+    setText(byId('trade-off'), view.traffic.tradeOff);
   }
 
   #explain(promises: PerLevel<ExpectedGuarantee>): void {
@@ -79,31 +81,63 @@ class Row {
     );
   }
 
-  show({ levels, wouldHave, promises, measuredSeconds, cluster: { replicas } }: ConsoleView): void {
+  show({ wouldHave, cluster: { replicas } }: ConsoleView, { levels, promises }: Measured, source: Source): void {
     const figures = levels[this.level];
-    const { guarantee, reasons } = promises[this.level];
-    const { answered, failed, stale, reads, p50, p99, staleVersions, staleMs, guarantees } = figures;
+    const { answered, failed, p50, p99, perSecond = 0 } = figures;
     const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[this.level];
     setText(this.#waits, `${needed} of ${replicas} copies`);
     this.#latency.range(place(p50), place(p99), milliseconds(p50), p99 === undefined ? '' : `p99 ${milliseconds(p99)}`);
+    this.#showStale(figures, source);
+    const rate = `${perSecond.toLocaleString('en', { maximumFractionDigits: perSecond < 10 ? 1 : 0 })} ops/s`;
+    this.#answered.fill(share(answered, answered + failed), failed > 0 ? mainError(figures) : rate);
+    this.#showWould(wouldHave[this.level]);
+    this.#showGuarantees(figures, promises[this.level]);
+  }
+
+  #showStale(figures: LevelMetrics, source: Source): void {
+    const { answered, reads, unverified = 0, staleVersions, staleMs } = figures;
+    if (unverified > 0) return this.#stale.unknown('a replica did not reply');
+    if (source === 'traffic' && answered > 0) {
+      return reads === 0
+        ? this.#stale.unknown('no read sampled')
+        : this.#stale.fill(staleShareOf(figures), `n = ${reads}`);
+    }
     const behind =
       staleVersions === undefined ? '' : `${plural(Math.round(staleVersions), 'version')}, ${milliseconds(staleMs)}`;
-    this.#stale.fill(share(stale, reads), behind);
-    this.#answered.fill(
-      share(answered, answered + failed),
-      failed > 0 ? mainError(figures) : `${Math.round((answered + failed) / Math.max(1, measuredSeconds))} ops/s`,
-    );
-    this.#showWould(wouldHave[this.level]);
+    this.#stale.fill(staleShareOf(figures), behind);
+  }
+
+  #showGuarantees(figures: LevelMetrics, { guarantee, reasons }: ExpectedGuarantee): void {
+    const { answered, guarantees } = figures;
+    const receipts = Object.values(guarantees).reduce((sum, count) => sum + count, 0);
+    if (answered > 0 && receipts === 0) return this.#vouched.unknown('not reported');
     const isAsPromised = guarantee !== 'linearizable' && reasons.length === 0 && answered > 0;
-    const said = isAsPromised ? `${guarantee}, as expected` : restOf(figures);
-    this.#vouched.fill(share(guarantees.linearizable ?? 0, answered), said);
+    this.#vouched.fill(
+      share(guarantees.linearizable ?? 0, receipts),
+      isAsPromised ? `${guarantee}, as expected` : restOf(figures),
+    );
   }
 
   #showWould(would: CounterfactualView): void {
-    this.#latency.ghost(place(would.p50), place(would.p99), `est. ${milliseconds(would.p50)}`);
-    this.#stale.ghost(0, would.staleShare, `est. ${percent(would.staleShare)}${predicted(would)}`);
-    this.#answered.ghost(0, would.answeredShare, `est. ${percent(would.answeredShare)}`);
+    const { asked, p50, p99, staleShare, answeredShare } = would;
+    const estimate = (value: number | undefined, text: string): string =>
+      asked === 0 ? '' : `est. ${value === undefined ? 'unknown' : text}`;
+    this.#latency.ghost(place(p50), place(p99), estimate(p50, `${milliseconds(p50)} per read`));
+    this.#stale.ghost(0, staleShare, estimate(staleShare, `${percent(staleShare)}${predicted(would)}`));
+    // Reaching the level is not the same as success: under a PA policy, a read that misses it succeeds as degraded.
+    this.#answered.ghost(0, answeredShare, estimate(answeredShare, `${percent(answeredShare)} reach the level`));
   }
+}
+
+function noteOf({ wouldHave, traffic }: ConsoleView, { levels }: Measured, source: Source): string {
+  const without =
+    source === 'traffic' && traffic.silent.length > 0 ? ` (no data from ${traffic.silent.join(', ')})` : '';
+  if (LEVELS.every((level) => levels[level].answered + levels[level].failed === 0)) {
+    return source === 'demo' ? '' : `no traffic${without}: run your application or turn on the demo load`;
+  }
+  const sampled = wouldHave.QUORUM.asked;
+  const estimates = sampled > 0 ? `; est. from ${plural(sampled, 'sampled read')}` : '';
+  return `last ten seconds, at the ${source === 'demo' ? 'demo clients' : 'nodes'}${without}${estimates}`;
 }
 
 /** Formats the probabilistically bounded staleness prediction with its calibration error. */
@@ -111,65 +145,6 @@ function predicted({ predictedStaleShare, calibrationError }: CounterfactualView
   if (predictedStaleShare === undefined) return '';
   const off = calibrationError === undefined ? '' : `\u00a0±\u00a0${percent(calibrationError).replace(' %', '')}`;
   return `, predicted ${percent(predictedStaleShare).replace(' %', '')}${off}\u00a0%`;
-}
-
-/** A table cell with a bar, a number and a remark. */
-class Meter {
-  readonly #bar = el('i', { class: 'bar' });
-  readonly #mark = el('i', { class: 'mark' });
-  readonly #ghost = el('i', { class: 'ghost', hidden: true });
-  readonly #would = el('small', { class: 'would' });
-  readonly #number = el('b');
-  readonly #remark = el('small');
-  readonly root;
-
-  /** `caption` replaces the column header on narrow screens. */
-  constructor(kind: 'latency' | 'share', caption: string) {
-    const track = el(
-      'span',
-      { class: 'track', 'aria-hidden': 'true' },
-      this.#bar,
-      this.#ghost,
-      ...(kind === 'latency' ? [this.#mark] : []),
-    );
-    this.root = el(
-      'span',
-      { class: `meter ${kind}`, role: 'cell' },
-      el('small', { class: 'caption' }, caption),
-      track,
-      this.#number,
-      ' ',
-      this.#remark,
-      this.#would,
-    );
-  }
-
-  range(from: number | undefined, to: number | undefined, text: string, remark: string): void {
-    const isKnown = from !== undefined && to !== undefined;
-    this.#bar.style.left = `${(from ?? 0) * 100}%`;
-    this.#bar.style.width = isKnown ? `${Math.max(0.012, to - from) * 100}%` : '0';
-    this.#mark.style.left = `${(from ?? 0) * 100}%`;
-    set(this.#mark, { hidden: !isKnown });
-    setText(this.#number, text);
-    setText(this.#remark, remark);
-  }
-
-  /** Draws an estimated value as an outline over the bar that shows the measured value. */
-  ghost(from: number | undefined, to: number | undefined, text: string): void {
-    const isKnown = from !== undefined && to !== undefined;
-    set(this.#ghost, { hidden: !isKnown || to === 0 });
-    setText(this.#would, isKnown ? text : '');
-    set(this.#would, { title: isKnown ? text : undefined });
-    if (!isKnown) return;
-    this.#ghost.style.left = `${from * 100}%`;
-    this.#ghost.style.width = `${Math.max(0.03, to - from) * 100}%`;
-  }
-
-  fill(part: number | undefined, remark: string): void {
-    this.#bar.style.width = `${(part ?? 0) * 100}%`;
-    setText(this.#number, percent(part));
-    setText(this.#remark, remark);
-  }
 }
 
 function place(ms: number | undefined): number | undefined {
@@ -184,7 +159,7 @@ function mainError({ errors, failed }: LevelMetrics): string {
 }
 
 /** Returns a short label for the weaker guarantees that the non-linearizable requests received. */
-function restOf({ answered, degraded, afterLatencyWrites, guarantees }: LevelMetrics): string {
+function restOf({ answered, degraded, afterLatencyWrites = 0, guarantees }: LevelMetrics): string {
   if (degraded > 0) return `${Math.round((100 * degraded) / answered)} % degraded`;
   if (afterLatencyWrites > 0) return 'others: quorum (last written at ONE)';
   const others = (['quorum', 'eventual'] as const).filter((name) => (guarantees[name] ?? 0) > 0);

@@ -1,79 +1,106 @@
-/** Panel with the details and actions of the selected node. */
-import type { ConsoleView, Control, NodeView } from '../api.js';
+/** Panel with the details and fault controls of the selected node or zone. */
+import type { ConsoleView, Control, NodeDisplayState, ProcessAction } from '../api.js';
 import { button, byId, el } from './dom.js';
 
 const SLOW_MS = 200;
 
+/** The selection in the cluster diagram. Empty if nothing is selected. */
+export interface Picked {
+  readonly node?: string;
+  readonly zone?: string;
+}
+
+interface Subject {
+  readonly target: { readonly node: string } | { readonly zone: string };
+  readonly title: string;
+  readonly facts: string;
+  readonly nodes: readonly string[];
+  readonly states: readonly NodeDisplayState[];
+  readonly slowMs: number;
+}
+
 export class NodePanel {
   readonly #root = byId('picked');
-  readonly #do: (control: Control) => void;
   #shown = '';
 
-  constructor(act: (control: Control) => void) {
-    this.#do = act;
-  }
+  constructor(private readonly act: (control: Control) => void) {}
 
-  show(view: ConsoleView, picked: string | undefined): void {
-    const node = view.nodes.find(({ id }) => id === picked);
-    const apart = view.apart;
+  show(view: ConsoleView, picked: Picked): void {
+    const subject = subjectOf(view, picked);
+    const hint = hintOf(view);
     // Skip unchanged renders, so that buttons keep the focus.
-    const shown = JSON.stringify([node, apart, view.cluster.canCut]);
+    const shown = JSON.stringify([subject, view.apart, hint]);
     if (shown === this.#shown) return;
     const active = document.activeElement;
     const focused = this.#root.contains(active) ? active?.textContent : undefined;
     this.#shown = shown;
-    this.#root.replaceChildren(...(node === undefined ? this.#hint(view) : this.#about(node, view)));
+    this.#root.replaceChildren(
+      ...(subject === undefined ? [el('p', { class: 'hint' }, hint)] : this.#about(subject, view)),
+    );
     if (typeof focused !== 'string') return;
     const buttons = [...this.#root.querySelectorAll('button')];
     (buttons.find((one) => one.textContent === focused) ?? buttons[0])?.focus();
   }
 
-  #hint({ cluster }: ConsoleView): HTMLElement[] {
-    const text = cluster.canCut
-      ? 'Click a link to cut it, or a node for more actions. Drag a node outwards to isolate it.'
-      : 'Click a node to pause or kill it. To cut links, start the cluster with npm start or fulcrum up --chaos.';
-    return [el('p', { class: 'hint' }, text)];
-  }
-
-  #about(node: NodeView, { cluster, apart }: ConsoleView): HTMLElement[] {
-    const { id, address, pid, slowMs, inside, reason } = node;
-    const facts = [address, pid === null ? undefined : `pid ${pid}`, inside, reason].filter(Boolean).join(' · ');
+  #about(subject: Subject, { cluster, apart }: ConsoleView): HTMLElement[] {
     return [
-      el('p', { class: 'facts' }, el('strong', {}, id), ` ${facts}`),
+      el('p', { class: 'facts' }, el('strong', {}, subject.title), ` ${subject.facts}`),
       el(
         'p',
         { class: 'buttons' },
-        ...this.#processButtons(node),
-        ...(cluster.canCut
-          ? [
-              button(slowMs > 0 ? 'Remove delay' : `Delay ${SLOW_MS} ms`, () =>
-                this.#do({ do: 'slow', node: id, ms: slowMs > 0 ? 0 : SLOW_MS }),
-              ),
-              button(apart.includes(id) ? 'Reconnect' : 'Isolate', () =>
-                this.#do({ do: 'partition', apart: toggled(apart, id) }),
-              ),
-            ]
-          : []),
+        ...(cluster.canKill ? this.#processButtons(subject) : []),
+        ...(cluster.canCut ? this.#linkButtons(subject, apart) : []),
       ),
     ];
   }
 
-  #processButtons({ id, state }: NodeView): HTMLElement[] {
-    const act = (label: string, what: 'kill' | 'pause' | 'resume' | 'restart', kind = ''): HTMLElement =>
-      button(label, () => this.#do({ do: what, node: id }), { class: `button ${kind}` });
-    switch (state) {
-      case 'down':
-        return [act('Restart', 'restart', 'strong')];
-      case 'starting':
-        return [el('span', { class: 'hint' }, 'starting …')];
-      case 'paused':
-        return [act('Resume', 'resume', 'strong'), act('Kill', 'kill', 'danger')];
-      default:
-        return [act('Pause', 'pause'), act('Kill', 'kill', 'danger')];
-    }
+  #linkButtons({ target, nodes, slowMs }: Subject, apart: readonly string[]): HTMLElement[] {
+    const isApart = nodes.every((id) => apart.includes(id));
+    const others = apart.filter((id) => !nodes.includes(id));
+    return [
+      button(slowMs > 0 ? 'Remove delay' : `Delay ${SLOW_MS} ms`, () =>
+        this.act({ do: 'slow', ...target, ms: slowMs > 0 ? 0 : SLOW_MS }),
+      ),
+      button(isApart ? 'Reconnect' : 'Isolate', () =>
+        this.act({ do: 'partition', apart: isApart ? others : [...others, ...nodes] }),
+      ),
+    ];
+  }
+
+  #processButtons({ target, states }: Subject): HTMLElement[] {
+    if (states.includes('starting')) return [el('span', { class: 'hint' }, 'starting …')];
+    const offer = (isOffered: boolean, label: string, action: ProcessAction, kind = ''): HTMLElement[] =>
+      isOffered ? [button(label, () => this.act({ do: action, ...target }), { class: `button ${kind}` })] : [];
+    const alive = states.filter((state) => state !== 'down');
+    const hasUnpaused = alive.some((state) => state !== 'paused');
+    return [
+      ...offer(states.includes('down'), 'Restart', 'restart', 'strong'),
+      ...offer(states.includes('paused'), 'Resume', 'resume', 'strong'),
+      ...offer(hasUnpaused, 'Pause', 'pause'),
+      ...offer(alive.length > 0, 'Kill', 'kill', 'danger'),
+    ];
   }
 }
 
-function toggled(list: readonly string[], one: string): string[] {
-  return list.includes(one) ? list.filter((other) => other !== one) : [...list, one];
+function subjectOf(view: ConsoleView, picked: Picked): Subject | undefined {
+  const zone = view.zones.find(({ name }) => name === picked.zone);
+  if (zone !== undefined) {
+    const { name, nodes, slowMs } = zone;
+    const states = view.nodes.filter(({ id }) => nodes.includes(id)).map(({ state }) => state);
+    return { target: { zone: name }, title: `Zone ${name}`, facts: nodes.join(', '), nodes, states, slowMs };
+  }
+  const node = view.nodes.find(({ id }) => id === picked.node);
+  if (node === undefined) return undefined;
+  const { id, address, pid, slowMs, inside, reason, state } = node;
+  const facts = [address, pid === null ? undefined : `pid ${pid}`, inside, reason].filter(Boolean).join(' · ');
+  return { target: { node: id }, title: id, facts, nodes: [id], states: [state], slowMs };
+}
+
+function hintOf({ cluster, zones }: ConsoleView): string {
+  const subject = zones.length > 0 ? 'a zone or node' : 'a node';
+  if (!cluster.canKill) return 'Click a node for details. Fault controls need a local cluster and its cluster file.';
+  if (!cluster.canCut)
+    return `Click ${subject} to pause or kill it. To cut links, start the cluster with npm start or fulcrum up --chaos.`;
+  const drag = zones.length > 0 ? '' : ' Drag a node outwards to isolate it.';
+  return `Click a link to cut it, or ${subject} for more actions.${drag}`;
 }

@@ -1,12 +1,11 @@
 /** Interactive cluster diagram. Click a link to cut it, click a node to select it, or drag a node out to isolate it. */
 import type { ConsoleView, LinkView, NodeView } from '../api.js';
-import { byId, pressable, setText, set, svg } from './dom.js';
-import { milliseconds } from './format.js';
+import { byId, pressable, set, svg } from './dom.js';
+import { LinkMark, NodeMark } from './diagram-marks.js';
 import {
   CENTRE,
   isApartAt,
   linkEnds,
-  NODE_RADIUS,
   restingPosition,
   RING_RADIUS,
   partitionLine,
@@ -22,17 +21,6 @@ interface RingActions {
 
 /** Minimum pointer movement that counts as a drag. */
 const DRAG_FROM = 8;
-
-const STATES: Readonly<Record<NodeView['state'], string>> = {
-  up: 'up',
-  'not-ready': 'cut off',
-  learning: 'learning',
-  joining: 'joining',
-  paused: 'paused',
-  silent: 'silent',
-  down: 'down',
-  starting: 'starting',
-};
 
 export class RingDiagram {
   readonly #root = byId('ring', SVGSVGElement);
@@ -52,6 +40,8 @@ export class RingDiagram {
   }
 
   show(view: ConsoleView, picked: string | undefined): void {
+    set(this.#root, { hidden: view.zones.length > 0 });
+    if (view.zones.length > 0) return;
     this.#view = view;
     this.#root.classList.toggle('direct', !view.cluster.canCut);
     for (const link of view.links) this.#linkMark(link).show(link, view.cluster.canCut);
@@ -95,7 +85,7 @@ export class RingDiagram {
     const apart = this.#apartNow(view);
     const at = new Map(view.nodes.map(({ id }, index) => [id, this.#positionOf(id, index, view, apart)]));
     for (const [id, point] of at) this.#nodes.get(id)!.moveTo(point);
-    for (const { a, b } of view.links) this.#links.get(nameOf({ a, b }))!.moveTo(at.get(a)!, at.get(b)!);
+    for (const { a, b } of view.links) this.#links.get(nameOf({ a, b }))!.moveTo(linkEnds(at.get(a)!, at.get(b)!));
     const pick = (isApart: boolean): Point[] => [...at].filter(([id]) => apart.has(id) === isApart).map(([, p]) => p);
     const wall = partitionLine(pick(true), pick(false));
     set(this.#wall, { x1: wall?.from.x, y1: wall?.from.y, x2: wall?.to.x, y2: wall?.to.y });
@@ -154,64 +144,6 @@ export class RingDiagram {
   #pointOf(event: PointerEvent): Point {
     const matrix = this.#root.getScreenCTM();
     return matrix === null ? CENTRE : new DOMPoint(event.clientX, event.clientY).matrixTransform(matrix.inverse());
-  }
-}
-
-class NodeMark {
-  readonly #name;
-  readonly #state = svg('text', { class: 'state', y: 13 });
-  readonly root;
-
-  constructor(id: string) {
-    this.#name = svg('text', { class: 'name', y: 5 }, id);
-    this.root = svg(
-      'g',
-      { class: 'node', role: 'button', tabindex: 0, 'data-node': id },
-      svg('circle', { class: 'halo', r: NODE_RADIUS + 6 }),
-      svg('circle', { class: 'body', r: NODE_RADIUS }),
-      this.#name,
-      this.#state,
-    );
-  }
-
-  show({ id, state, slowMs }: NodeView, isPicked: boolean, isApart: boolean): void {
-    const said = state !== 'up' ? STATES[state] : slowMs > 0 ? `+${slowMs} ms` : '';
-    set(this.root, {
-      class: `node ${state}${isPicked ? ' picked' : ''}${isApart ? ' apart' : ''}`,
-      'aria-pressed': String(isPicked),
-      'aria-label': `Node ${id}: ${STATES[state]}${isApart ? ', isolated' : ''}`,
-    });
-    set(this.#name, { y: said === '' ? 5 : -1 });
-    setText(this.#state, said);
-  }
-
-  moveTo({ x, y }: Point): void {
-    this.root.style.transform = `translate(${x}px, ${y}px)`;
-  }
-}
-
-class LinkMark {
-  readonly #line = svg('line', { class: 'line' });
-  readonly #touch = svg('line', { class: 'touch' });
-  readonly #label = svg('text', { class: 'label' });
-  readonly root = svg('g', { class: 'link', role: 'button', tabindex: 0 }, this.#line, this.#touch, this.#label);
-
-  show({ a, b, state, roundTripMs, fault = '' }: LinkView, canCut: boolean): void {
-    const said = { up: milliseconds(roundTripMs), cut: `✕ ${fault}`, hurt: fault, lost: 'unreachable' }[state];
-    set(this.root, {
-      class: `link ${state}`,
-      'data-link': `${a}-${b}`,
-      'aria-pressed': String(fault !== ''),
-      'aria-label': `Link ${a} to ${b}: ${said}. ${fault === '' ? 'Cut link' : 'Restore link'}`,
-      'aria-disabled': canCut ? undefined : 'true',
-    });
-    setText(this.#label, said);
-  }
-
-  moveTo(a: Point, b: Point): void {
-    const { from, to } = linkEnds(a, b);
-    for (const line of [this.#line, this.#touch]) set(line, { x1: from.x, y1: from.y, x2: to.x, y2: to.y });
-    set(this.#label, { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 + 4 });
   }
 }
 

@@ -32,6 +32,7 @@ export class TourPanel {
 
   show(view: ConsoleView): void {
     this.#view = view;
+    set(this.#open, { hidden: !view.cluster.canCut });
     if (view.tour.isBusy && view.tour.step !== undefined) this.#step = view.tour.step;
     if (this.#root.hidden) return;
     this.#draw();
@@ -57,12 +58,13 @@ export class TourPanel {
   #draw(): void {
     const view = this.#view;
     if (view === undefined) return;
-    const { tour, cluster } = view;
-    const shown = JSON.stringify([tour, this.#step, cluster.canCut]);
+    const { tour, cluster, load } = view;
+    const mayWrite = load.running || !cluster.isStandalone;
+    const shown = JSON.stringify([tour, this.#step, mayWrite]);
     if (shown === this.#shown) return;
     const hadFocus = this.#shown === '' || this.#root.contains(document.activeElement);
     this.#shown = shown;
-    this.#root.replaceChildren(this.#dots(tour), this.#story(tour), this.#facts(tour, cluster.canCut));
+    this.#root.replaceChildren(this.#dots(tour), this.#story(tour), this.#facts(tour, mayWrite));
     if (hadFocus) this.#root.querySelector<HTMLElement>('.button.strong:not(:disabled)')?.focus();
   }
 
@@ -87,9 +89,9 @@ export class TourPanel {
     );
   }
 
-  #facts(tour: TourView, canCut: boolean): HTMLElement {
-    if (!canCut) {
-      const text = 'The tour needs to cut links. Start the cluster with npm start or fulcrum up --chaos.';
+  #facts(tour: TourView, mayWrite: boolean): HTMLElement {
+    if (!mayWrite) {
+      const text = 'The tour writes keys. Turn on the demo load to run it.';
       return el('div', { class: 'facts' }, el('p', { class: 'hint' }, text));
     }
     const isDone = tour.step === this.#step && !tour.isBusy && tour.problem === undefined;

@@ -16,7 +16,7 @@ const RESTORED_MESSAGE = 'The network was healed and the original policy restore
 
 interface TourDeps {
   readonly stage: TourCluster;
-  readonly note: SavedPolicy;
+  readonly note: SavedPolicy | undefined;
   /** Called when a step begins. */
   readonly changed: () => void;
   /** Queues work behind earlier operator actions. */

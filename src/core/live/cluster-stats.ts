@@ -112,7 +112,7 @@ function nodeLive({ address, node, sample }: Watched): NodeLive {
 }
 
 /** Merges the traffic of several nodes or seconds, level by level. */
-function mergedLevels(parts: readonly (readonly LevelSample[])[]): LevelSample[] {
+export function mergedLevels(parts: readonly (readonly LevelSample[])[]): LevelSample[] {
   return LEVELS.map((_, index) =>
     mergedLevel(
       parts.map((levels) => levels[index]!),
@@ -132,7 +132,7 @@ function mergedLevel(levels: readonly LevelSample[], index: number): LevelSample
   return { level: LEVELS[index]!, reads: merged, writes: mergedTraffic(levels.map((one) => one.writes)) };
 }
 
-function mergedTraffic(traffic: readonly Traffic[]): Traffic {
+export function mergedTraffic(traffic: readonly Traffic[]): Traffic {
   return {
     count: sum(traffic, (one) => one.count),
     perSecond: sum(traffic, (one) => one.perSecond),

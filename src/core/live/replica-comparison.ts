@@ -25,7 +25,7 @@ export interface ReplicaAnswer {
 }
 
 /** How a copy compares with the others that were reported. */
-type ReplicaState = 'newest' | 'behind' | 'unknown';
+export type ReplicaState = 'newest' | 'behind' | 'unknown';
 
 export interface ReplicaComparison {
   /** `unknown` if the reported copies agree, but a replica did not report. */

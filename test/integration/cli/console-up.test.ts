@@ -1,7 +1,8 @@
 import test, { type ExecutionContext } from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import type { ConsoleView, Control } from '../../../src/console/api.js';
+import type { ConsoleView } from '../../../src/console/api.js';
+import { talkTo } from '../../console/console-client.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
 const WAIT_MS = 60_000;
@@ -20,20 +21,6 @@ async function up(t: ExecutionContext, ...args: string[]) {
   });
   await cli.waitForOutput(/\n$/, WAIT_MS * 2);
   return { cli, fulcrum: cliIn(folder), ...(JSON.parse(cli.out) as { readonly console?: string }) };
-}
-
-function talkTo(address: string) {
-  const url = new URL(address);
-  const token = url.hash.replace('#token=', '');
-  return {
-    state: async () => (await (await fetch(new URL('/api/state', url))).json()) as ConsoleView,
-    control: async (what: Control) =>
-      fetch(new URL('/api/control', url), {
-        method: 'POST',
-        headers: { 'content-type': 'application/json', 'x-fulcrum-token': token },
-        body: JSON.stringify(what),
-      }),
-  };
 }
 
 test.serial('up --chaos serves a console that cuts links, and kills nodes and starts them again', async (t) => {

@@ -13,6 +13,8 @@ export interface ClusterWatchOptions {
   readonly clock: Clock;
   /** Client credentials. Without them, connections are plaintext. */
   readonly credentials?: Credentials | undefined;
+  /** Receives every sample of every node. */
+  readonly onSample?: ((sample: LiveSample) => void) | undefined;
 }
 
 /** A node whose last statistics sample is older than this is treated as not responding. */
@@ -30,6 +32,7 @@ class Subscription {
     readonly node: string | undefined,
     clock: Clock,
     dialling: Dialer,
+    private readonly onSample: ClusterWatchOptions['onSample'],
   ) {
     this.#clock = clock;
     this.#dialling = dialling;
@@ -55,6 +58,7 @@ class Subscription {
     const watcher: NodeWatcher = {
       onSample: (sample) => {
         this.#heard = { sample, atMs: this.#clock.monotonicMs() };
+        this.onSample?.(sample);
       },
       onEnd: () => {
         this.#retry = this.#clock.setTimer(RECONNECT_BACKOFF_MAX_MS / 4, () => {
@@ -73,9 +77,9 @@ export class ClusterWatch {
    * Subscribes to every node's statistics immediately. A node is shown as not responding until its first sample
    * arrives.
    */
-  constructor({ nodes, clock, credentials }: ClusterWatchOptions) {
+  constructor({ nodes, clock, credentials, onSample }: ClusterWatchOptions) {
     const dialling = createDialer(credentials);
-    this.#subscriptions = nodes.map(({ address, id }) => new Subscription(address, id, clock, dialling));
+    this.#subscriptions = nodes.map(({ address, id }) => new Subscription(address, id, clock, dialling, onSample));
   }
 
   /** Whether every node has recently sent its statistics. */

@@ -1,0 +1,89 @@
+/** Connects a console to a fixed set of nodes. */
+import { checkLinearizability } from '../../../chaos/checkers/linearizability.js';
+import { pairOperations } from '../../../chaos/checkers/operation.js';
+import { healAllFaults } from '../../../chaos/heal-cluster.js';
+import { Network } from '../../../chaos/network.js';
+import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
+import { ClusterWatch } from '../../adapters/grpc/admin/cluster-watch.js';
+import { systemClock } from '../../adapters/system/system-clock.js';
+import type { ServedConsole } from '../../console/console-server.js';
+import { Console } from '../../console/console.js';
+import type { ConsoleCluster, HistoryChecker } from '../../console/ports.js';
+import type { Credentials } from '../../ports/tls.js';
+import { operatorOf } from './admin-operations.js';
+import type { ConsoleTarget } from './console-target.js';
+import { keyStoreOf } from './key-store.js';
+import { linkFaultsOf } from './network-faults.js';
+import { observerOf, processesOf } from './node-faults.js';
+import { remoteObserver } from './remote-observer.js';
+import { pinnedCaller } from './single-node-client.js';
+import { policyNoteOf } from './tour-policy-restore.js';
+
+/** Search budget of the live linearizability check (about 100 ms). If it runs out, the verdict is `undecided`. */
+const JUDGE_BUDGET = 4_000;
+
+interface ConnectedConsole extends ServedConsole {
+  /** Closes the connections. Close the console first, because it uses them to undo an unfinished guided tour. */
+  disconnect(): Promise<void>;
+}
+
+export async function connectConsole(
+  { name, replicas, nodes, addresses, local }: ConsoleTarget,
+  credentials: Credentials,
+  isStandalone: boolean,
+): Promise<ConnectedConsole> {
+  const pool = new AdminPool(credentials);
+  const access =
+    local === undefined
+      ? { observer: remoteObserver(pool, nodes), processes: undefined, links: undefined }
+      : await localAccess(local, credentials);
+  const operator = operatorOf(nodes, credentials);
+  const keys = keyStoreOf(pool, addresses, credentials);
+  const callers = nodes.map(({ id, address }) => pinnedCaller(id, address, credentials));
+  const watch = new ClusterWatch({ nodes, clock: systemClock, credentials, onSample: (one) => console.addSample(one) });
+  const console: Console = new Console({
+    cluster: {
+      name,
+      replicas,
+      nodes,
+      ...access,
+      operator,
+      live: () => watch.now(),
+      caller: (id) => callers.find(({ node }) => node === id)!,
+    },
+    judge,
+    clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() },
+    random: () => Math.random(),
+    policyNote: local && policyNoteOf(local.cluster),
+    isStandalone,
+  });
+  const disconnect = async (): Promise<void> => {
+    watch.stop();
+    pool.close();
+    await Promise.all([...callers, operator, keys].map((each) => each.close()));
+  };
+  return { console, nodes: nodes.map(({ id }) => id), keys, disconnect };
+}
+
+async function localAccess(
+  { cluster, proxyUrl }: NonNullable<ConsoleTarget['local']>,
+  credentials: Credentials,
+): Promise<Pick<ConsoleCluster, 'observer' | 'processes' | 'links'>> {
+  const network = proxyUrl === undefined ? undefined : await Network.attach(proxyUrl, cluster.topology);
+  const processes = processesOf(cluster);
+  const target = { targets: cluster.topology.nodes, processes, credentials };
+  return {
+    observer: observerOf(cluster, credentials),
+    processes: { ...processes, heal: () => healAllFaults({ ...target, network }) },
+    links: network && linkFaultsOf({ ...target, network }),
+  };
+}
+
+/** Checks whether the test reads and writes that the web console has recorded are linearizable. */
+export const judge: HistoryChecker = (events) => {
+  const { verdict, checkedOperations, violations } = checkLinearizability(pairOperations(events), {
+    budget: JUDGE_BUDGET,
+  });
+  const [first] = violations;
+  return { verdict, checked: checkedOperations, ...(first === undefined ? {} : { explanation: first.explanation }) };
+};

@@ -1,0 +1,46 @@
+/** Converts values to editable text and back, without changing their type or content. */
+import { isUtf8 } from 'node:buffer';
+import { invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
+import { fromJson, parseJson, toJson } from '../../core/json-value.js';
+import type { ValueText } from './key-api.js';
+
+const PREVIEW_LENGTH = 200;
+/** Longer JSON is not indented, because indentation can multiply its size. */
+const INDENTED_LENGTH_MAX = 20_000;
+/** A text area hides control characters and rewrites carriage returns, so such values are edited as JSON. */
+const UNEDITABLE = /[^\P{Cc}\t\n]/u;
+
+export function toValueText(value: unknown): ValueText {
+  const { format, text } = compactText(value);
+  const isIndented = format === 'json' && text.length <= INDENTED_LENGTH_MAX;
+  return { format, text: isIndented ? JSON.stringify(toJson(value), null, 2) : text };
+}
+
+/** Throws INVALID_ARGUMENT for malformed JSON. */
+export function fromValueText({ format, text }: ValueText): unknown {
+  if (format !== 'json') return format === 'text' ? text : Buffer.from(text);
+  try {
+    return fromJson(parseJson(text));
+  } catch (error) {
+    throw invalidArgument(
+      `The value was not saved: ${withoutFinalPeriod(messageOf(error))}. Correct the JSON, or choose the type "text".`,
+      error,
+    );
+  }
+}
+
+/** Returns the start of a value. Never throws, so that one value cannot prevent a page of keys from being listed. */
+export function previewOf(value: unknown): string {
+  try {
+    const { text } = compactText(value);
+    return text.length > PREVIEW_LENGTH ? `${text.slice(0, PREVIEW_LENGTH).toWellFormed()}…` : text;
+  } catch (error) {
+    return `(not shown: ${messageOf(error)})`;
+  }
+}
+
+function compactText(value: unknown): ValueText {
+  const text = value instanceof Uint8Array && isUtf8(value) ? Buffer.from(value).toString() : value;
+  if (typeof text !== 'string' || UNEDITABLE.test(text)) return { format: 'json', text: JSON.stringify(toJson(value)) };
+  return { format: typeof value === 'string' ? 'text' : 'bytes', text };
+}

@@ -1,0 +1,60 @@
+/** The key browser's list: one page of the keys with a prefix. */
+import type { KeyRow } from '../keys/key-api.js';
+import { askKeys, errorText } from './api-client.js';
+import { button, byId, el, set, setText } from './dom.js';
+import { duration, plural } from './format.js';
+
+export class KeyList {
+  readonly #rows = byId('key-rows');
+  readonly #status = byId('key-page');
+  readonly #previous = byId('key-previous');
+  readonly #next = byId('key-next');
+  #prefix = '';
+  /** The cursors that led to the current page. Empty on the first page. */
+  #cursors: readonly string[] = [];
+  #nextCursor: string | undefined;
+  #items: readonly KeyRow[] = [];
+  #nowMs = Date.now();
+  /** Counts requests, so that a late reply cannot replace a newer one. */
+  #requests = 0;
+
+  constructor(private readonly open: (key: string) => void) {
+    byId('key-search').addEventListener('submit', (event) => {
+      event.preventDefault();
+      this.#prefix = byId('key-prefix', HTMLInputElement).value;
+      void this.load([]);
+    });
+    this.#previous.addEventListener('click', () => void this.load(this.#cursors.slice(0, -1)));
+    this.#next.addEventListener('click', () => void this.load([...this.#cursors, this.#nextCursor!]));
+  }
+
+  /** Loads a page, by default the current one. Shows an error instead of rejecting. */
+  async load(cursors = this.#cursors): Promise<void> {
+    const request = (this.#requests += 1);
+    const page = await askKeys({ do: 'list', prefix: this.#prefix, cursor: cursors.at(-1) }).catch(errorText);
+    if (request !== this.#requests) return;
+    const hasFailed = typeof page === 'string';
+    this.#cursors = cursors;
+    this.#items = hasFailed ? [] : page.items;
+    this.#nextCursor = hasFailed ? undefined : page.nextCursor;
+    this.#rows.replaceChildren(...this.#items.map((item) => this.#rowOf(item)));
+    this.showTtls(this.#nowMs);
+    set(this.#previous, { disabled: cursors.length === 0 });
+    set(this.#next, { disabled: this.#nextCursor === undefined });
+    set(this.#status, { class: hasFailed ? 'problem' : 'hint' });
+    setText(this.#status, hasFailed ? page : `Page ${cursors.length + 1}: ${plural(this.#items.length, 'key')}`);
+  }
+
+  showTtls(nowMs: number): void {
+    this.#nowMs = nowMs;
+    for (const [index, { expiresAtMs }] of this.#items.entries()) {
+      const text = expiresAtMs === undefined ? 'none' : expiresAtMs > nowMs ? duration(expiresAtMs - nowMs) : 'expired';
+      setText(this.#rows.children[index]!.lastElementChild!, text);
+    }
+  }
+
+  #rowOf({ key, preview }: KeyRow): HTMLElement {
+    const name = button(key, () => this.open(key), { class: 'key-link mono', title: key });
+    return el('tr', {}, el('td', {}, name), el('td', { class: 'mono' }, preview), el('td'));
+  }
+}

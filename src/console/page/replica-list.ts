@@ -1,0 +1,56 @@
+/** The replica view: what each replica holds for the open key, refreshed every second. */
+import type { ReplicaView } from '../keys/key-api.js';
+import { askKeys, errorText } from './api-client.js';
+import { byId, el, set, setChildren, setText } from './dom.js';
+
+const REFRESH_MS = 1_000;
+
+export class ReplicaList {
+  /** The zone of each node. */
+  zones: ReadonlyMap<string, string | undefined> = new Map();
+  readonly #summary = byId('replica-summary');
+  readonly #list = byId('replica-list');
+  /** Increases with each key, which ends the refresh loop of the previous one. */
+  #round = 0;
+
+  /** Shows the replicas of a key until the next call. */
+  follow(key: string | undefined): void {
+    this.#round += 1;
+    set(byId('replicas'), { hidden: key === undefined });
+    this.#show('hint', 'Asking the replicas …', []);
+    if (key !== undefined) void this.#refresh(key, this.#round);
+  }
+
+  async #refresh(key: string, round: number): Promise<void> {
+    while (round === this.#round) {
+      const reply = document.hidden ? undefined : await askKeys({ do: 'inspect', key }).catch(errorText);
+      if (round !== this.#round) return;
+      if (typeof reply === 'string') this.#show('problem', reply, []);
+      else if (reply !== undefined) this.#show(reply.verdict, reply.summary, reply.replicas);
+      await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
+    }
+  }
+
+  #show(kind: string, summary: string, replicas: readonly ReplicaView[]): void {
+    set(this.#summary, { class: kind });
+    setText(this.#summary, summary);
+    setChildren(
+      this.#list,
+      replicas.map((replica) => itemOf(replica, this.zones.get(replica.node))),
+    );
+  }
+}
+
+function itemOf(replica: ReplicaView, zone: string | undefined): HTMLElement {
+  const { node, isLearner, state, content, preview, problem, version, writtenAtMs, expiresAtMs } = replica;
+  const time = (label: string, ms: number | undefined) => ms && `${label} ${new Date(ms).toLocaleString()}`;
+  const facts = [time('written', writtenAtMs), time('expires', expiresAtMs), version].filter(Boolean).join(' · ');
+  return el(
+    'li',
+    { class: state, 'data-replica': node },
+    el('span', {}, el('strong', {}, node), ' ', el('small', {}, zone, isLearner ? ' joining' : '')),
+    preview === undefined ? el('em', {}, problem ?? content) : el('span', { class: 'mono' }, preview),
+    el('b', {}, state),
+    el('small', {}, facts),
+  );
+}
