@@ -29,6 +29,7 @@ const EXTENDED = [
   'test/cluster/start-cluster.test.ts',
   'test/compatibility',
   'test/console/page.test.ts',
+  'test/console/standalone-page.test.ts',
   'test/core/repair/conflicts.test.ts',
   'test/core/repair/merkle-comparison.test.ts',
   'test/docs/programs.test.ts',

@@ -120,7 +120,7 @@ export interface SecondView {
 }
 
 /** The requests of all clients in the last ten seconds, as the nodes report them. */
-export interface TrafficView {
+interface TrafficView {
   readonly levels: PerLevel<LevelMetrics>;
   readonly promises: PerLevel<ExpectedGuarantee>;
   /** Nodes whose requests are missing from `levels`, because they send no statistics. */

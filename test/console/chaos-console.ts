@@ -1,5 +1,5 @@
 /** Starts a console on a real cluster with fault-injection proxies. */
-import { startChaosCluster, type ChaosCluster } from '../../chaos/chaos-cluster.js';
+import { startChaosCluster, type ChaosCluster, type StartChaosClusterOptions } from '../../chaos/chaos-cluster.js';
 import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { startConsole } from '../../src/bin/console/start-console.js';
 
@@ -9,8 +9,8 @@ export interface ChaosConsole {
   stop(): Promise<void>;
 }
 
-export async function startChaosConsole(): Promise<ChaosConsole> {
-  const cluster = await startChaosCluster({ nodes: 3, toxiproxy: 'embedded' });
+export async function startChaosConsole(options: StartChaosClusterOptions = {}): Promise<ChaosConsole> {
+  const cluster = await startChaosCluster({ nodes: 3, toxiproxy: 'embedded', ...options });
   try {
     const file = (await readClusterFile(cluster.file))!;
     const console = await startConsole({ cluster: file, network: cluster.network, port: 0 });

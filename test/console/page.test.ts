@@ -2,34 +2,17 @@
  * Tests the console in Chromium against a real cluster, and saves screenshots to dist/screenshots. The tests are
  * skipped if Chromium is not installed.
  */
-import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import test, { type ExecutionContext } from 'ava';
+import test from 'ava';
 import type { Browser, Page } from 'playwright-core';
 import { loseDisk } from '../../chaos/index.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { hasBrowser, launchBrowser } from './browser.js';
 import { startChaosConsole, type ChaosConsole } from './chaos-console.js';
+import { MINUTES_5, openPage, shoot, WAIT_MS, withBrowser, type Screen } from './open-page.js';
 
-const SCREENSHOTS = fileURLToPath(new URL('../../screenshots/', import.meta.url));
-/** Generous timeout, to allow for slow machines. */
-const WAIT_MS = 60_000;
-const MINUTES_5 = 300_000;
 const SEEN_WITHIN_MS = 2_000;
 /** The timing check is retried, because a busy machine can miss the limit. */
 const ATTEMPTS = 5;
-
-type Body = (t: ExecutionContext) => Promise<void>;
-
-/** Declares a serial test that is skipped if no browser is installed. */
-function withBrowser(title: string, body: Body): void {
-  const declare = hasBrowser ? test.serial : test.serial.skip;
-  declare(title, (t) => {
-    t.timeout(MINUTES_5);
-    return body(t);
-  });
-}
 
 let running: ChaosConsole;
 let browser: Browser;
@@ -37,7 +20,6 @@ let browser: Browser;
 test.before(async (t) => {
   t.timeout(MINUTES_5);
   if (!hasBrowser) return;
-  await mkdir(SCREENSHOTS, { recursive: true });
   [running, browser] = await Promise.all([startChaosConsole(), launchBrowser()]);
 });
 
@@ -46,36 +28,8 @@ test.after.always(async () => {
   await Promise.allSettled([browser.close(), running.stop()]);
 });
 
-/** Opens the console and waits for the cluster state. `problems` collects browser errors. */
-async function open(
-  options: {
-    readonly width?: number;
-    readonly height?: number;
-    readonly dark?: boolean;
-    readonly token?: boolean;
-  } = {},
-) {
-  const { width = 1440, height = 900, dark = false, token = true } = options;
-  const context = await browser.newContext({ viewport: { width, height }, colorScheme: dark ? 'dark' : 'light' });
-  const page = await context.newPage();
-  page.setDefaultTimeout(WAIT_MS);
-  const problems: string[] = [];
-  page.on('console', (message) => {
-    if (['error', 'warning'].includes(message.type())) problems.push(message.text());
-  });
-  page.on('pageerror', (error) => problems.push(error.message));
-  page.on('requestfailed', (request) => problems.push(`${request.url()} failed`));
-  page.on('request', (request) => {
-    if (new URL(request.url()).hostname !== '127.0.0.1') problems.push(`${request.url()} is an external URL`);
-  });
-  await page.goto(token ? running.url : running.url.replace(/#.*/, ''));
-  await page.locator('.node.up').nth(2).waitFor();
-  return { page, problems, close: () => context.close() };
-}
-
-async function shoot(page: Page, name: string): Promise<void> {
-  await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true });
-}
+const open = ({ token = true, ...screen }: Screen & { readonly token?: boolean } = {}) =>
+  openPage(browser, token ? running.url : running.url.replace(/#.*/, ''), screen);
 
 async function heal(page: Page): Promise<void> {
   if (await page.locator('#heal').isVisible()) await page.locator('#heal').click();
@@ -109,6 +63,7 @@ withBrowser('the page loads without errors or external requests, and removes the
   await page.locator('[data-level=QUORUM] .meter.latency b', { hasText: 'ms' }).waitFor();
   await page.locator('#canary .valid').waitFor();
   await page.locator('[data-level=ALL] .would', { hasText: 'est.' }).first().waitFor();
+  await page.locator('[data-level=QUORUM] .meter:last-child b', { hasText: '100 %' }).waitFor();
   await shoot(page, 'healthy-light');
   t.deepEqual(problems, []);
   await close();
@@ -224,6 +179,7 @@ withBrowser('a page without the token is read-only and explains why', async (t) 
   await page.locator('#toast', { hasText: 'with its token' }).waitFor();
   await page.locator('[data-link=n1-n2] .touch').dispatchEvent('click');
   await page.locator('#toast', { hasText: 'The token is missing' }).waitFor();
+  t.true(await page.locator('#keys-locked').isVisible());
   t.is(await page.locator('.link.cut').count(), 0);
   t.deepEqual(await running.cluster.toxics(), []);
   await close();
@@ -322,7 +278,7 @@ withBrowser('the guided tour runs all six steps on a real cluster', async (t) =>
     if (step < 6) await page.locator('.tour .button.strong').click();
   }
   t.regex((await page.locator('.tour .facts').textContent()) ?? '', /lost to.*Back to PC\/EC/);
-  await page.locator('#ledger strong').first().waitFor();
+  await page.locator('#ledger strong', { hasText: 'console/' }).first().waitFor();
   await page.locator('[data-policy="PC/EC"][aria-checked=true]').waitFor();
   t.deepEqual(problems, []);
   await close();

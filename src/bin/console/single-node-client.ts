@@ -9,7 +9,7 @@ const TIMEOUT_MS = 2_000;
 /** Minimum delay before reconnecting to an unreachable node. */
 const RECONNECT_MS = 500;
 
-export interface PinnedCaller extends PinnedClient {
+interface PinnedCaller extends PinnedClient {
   close(): Promise<void>;
 }
 
