@@ -2,8 +2,10 @@
 import { dirname } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import type { Browser, Page } from 'playwright-core';
+import { writeChaosFile } from '../../chaos/chaos-file.js';
 import { startChaosCluster, type ChaosCluster } from '../../chaos/index.js';
-import { connect, type Client } from '../../src/index.js';
+import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
+import { connect, FulcrumError, type Client } from '../../src/index.js';
 import { until, untilAnswered } from '../integration/calls/client-helpers.js';
 import { RunningCli } from '../integration/cli/run-cli.js';
 import { hasBrowser, launchBrowser } from './browser.js';
@@ -20,6 +22,12 @@ test.before(async (t) => {
   t.timeout(MINUTES_5);
   if (!hasBrowser) return;
   cluster = await startChaosCluster({ zones: ['eu', 'us', 'ap'], counterfactuals: 1, toxiproxy: 'embedded' });
+  // Record the proxies as `fulcrum up --chaos` does, so that the console can find them.
+  await writeChaosFile((await readClusterFile(cluster.file))!, {
+    kind: 'embedded',
+    url: cluster.network.url,
+    process: undefined,
+  });
   db = await connect({ nodes: [cluster.nodes[1]!.address], discover: false, timeoutMs: 30_000 });
   browser = await launchBrowser();
 });
@@ -89,6 +97,7 @@ for (const [name, screen] of [
     await shoot(page, `replicas-${name}`);
     await press(page, 'Reconnect');
     await shows(page, '[data-replica=n1].newest', '{"stock":9}');
+    await cluster.heal();
     t.deepEqual(problems, []);
   });
 }
@@ -118,6 +127,10 @@ withBrowser(
     await press(page, 'Delete key');
     await shows(page, '#key-status', 'Deleted');
     t.false((await db.get('user/31')).found);
+    await press(page, 'Close key');
+    await page.locator('#key-prefix').fill('user/31');
+    await press(page, 'Open');
+    await shows(page, '[data-replica=n2]', 'deleted');
     await press(page, 'New key');
     await page.locator('#key-name').fill('user/99');
     await page.locator('#key-value').fill('12');
@@ -160,7 +173,7 @@ withBrowser('a user who is not an administrator gets only the key browser', asyn
   await until(() =>
     db.get('shop/1').then(
       () => false,
-      ({ code }: { readonly code: string }) => code === 'UNAUTHENTICATED',
+      (error: unknown) => error instanceof FulcrumError && error.code === 'UNAUTHENTICATED',
     ),
   );
   const page = await browser.newPage();

@@ -19,9 +19,11 @@ export class KeyList {
   #requests = 0;
 
   constructor(private readonly open: (key: string) => void) {
+    const field = byId('key-prefix', HTMLInputElement);
+    byId('key-open').addEventListener('click', () => (field.value === '' ? field.focus() : open(field.value)));
     byId('key-search').addEventListener('submit', (event) => {
       event.preventDefault();
-      this.#prefix = byId('key-prefix', HTMLInputElement).value;
+      this.#prefix = field.value;
       void this.load([]);
     });
     this.#previous.addEventListener('click', () => void this.load(this.#cursors.slice(0, -1)));

@@ -5,7 +5,7 @@ import type { Point } from './ring-geometry.js';
 const CELL = 76;
 const PADDING = 8;
 const TITLE_HEIGHT = 32;
-const WIDTH_MIN = 128;
+const WIDTH_MIN = 190;
 /** Space between neighbouring boxes, for the label of their link. */
 const GAP = 120;
 

@@ -18,7 +18,7 @@ import type {
   Traffic,
 } from './live-sample.js';
 import { sumCounts } from './sum-counts.js';
-import { trafficIn, withoutUnknownShares } from './unverified-reads.js';
+import { reachesAllPeers, trafficIn, withoutUnknownShares } from './unverified-reads.js';
 
 export interface ClusterLive {
   /** The cluster name; empty until a node has reported. */
@@ -66,21 +66,22 @@ export function clusterLive(watched: readonly Watched[]): ClusterLive {
     (best, sample) => (best === undefined || isFurther(sample.policy, best.policy) ? sample : best),
     undefined,
   );
+  const sampled = {
+    counterfactual: mergedCounterfactual(samples.map(({ counterfactual }) => counterfactual)),
+    staleness: LEVELS.map((_, index) =>
+      mergedEstimate(
+        samples.map(({ staleness }) => staleness[index]!),
+        index,
+      ),
+    ),
+  };
   return {
     cluster: furthest?.cluster ?? '',
     atMs: Math.max(0, ...samples.map(({ atMs }) => atMs)),
     policy: furthest?.policy,
     nodes: watched.map(nodeLive),
     levels: mergedLevels(samples.map(trafficIn)),
-    ...withoutUnknownShares({
-      counterfactual: mergedCounterfactual(samples.map(({ counterfactual }) => counterfactual)),
-      staleness: LEVELS.map((_, index) =>
-        mergedEstimate(
-          samples.map(({ staleness }) => staleness[index]!),
-          index,
-        ),
-      ),
-    }),
+    ...withoutUnknownShares(sampled, samples.every(reachesAllPeers)),
     links: samples.flatMap(({ node, links }) => links.map((link) => ({ node, ...link }))),
     hints: samples.flatMap(({ node, hints }) => hints.map((hint) => ({ node, ...hint }))),
     conflicts: {

@@ -1,7 +1,6 @@
 /** States in one sentence what reading at ONE instead of QUORUM would save and cost, from the sampled reads. */
 import type { Level } from '../level.js';
 import type { Counterfactual, CounterfactualReads } from './live-sample.js';
-import { incompleteReads } from './unverified-reads.js';
 
 /** Below this sample size, a percentage would suggest a precision that it does not have. */
 const SAMPLES_MIN = 20;
@@ -11,16 +10,10 @@ export function tradeOffSentence(sampled: Counterfactual): string {
   const { share, reads, windowSeconds, levels } = sampled;
   if (windowSeconds === 0) return 'No node is reporting statistics.';
   if (share === 0) return 'Sampling is off. Set "counterfactuals" in the cluster file to compare the levels.';
-  if (reads < SAMPLES_MIN) {
-    return `Too few sampled reads to compare the levels (n = ${reads} in ${windowSeconds} s, ${SAMPLES_MIN} needed). The nodes sample ${percent(share)} of reads.`;
-  }
+  if (reads === 0)
+    return `No read was sampled in the last ${windowSeconds} s. The nodes sample ${percent(share)} of reads.`;
   const at = (wanted: Level): CounterfactualReads => levels.find(({ level }) => level === wanted)!.reads;
-  const { staleShare } = at('ONE');
-  const cost =
-    staleShare === undefined
-      ? `their staleness is unknown, because a replica did not reply to ${incompleteReads(sampled)} of the samples`
-      : `${percent(staleShare)} would have been stale`;
-  return `Reads at ONE would ${gain(at('ONE'), at('QUORUM'))}; ${cost} (n = ${reads}).`;
+  return `Reads at ONE would ${gain(at('ONE'), at('QUORUM'))}; ${cost(at('ONE'))} (n = ${reads}).`;
 }
 
 function gain({ latency: one }: CounterfactualReads, { latency: quorum }: CounterfactualReads): string {
@@ -29,6 +22,11 @@ function gain({ latency: one }: CounterfactualReads, { latency: quorum }: Counte
   const savedMs = quorum.p50Ms - one.p50Ms;
   if (savedMs < DIFFERENCE_MS_MIN) return 'be no faster than at QUORUM';
   return `be ${savedMs.toFixed(savedMs < 10 ? 1 : 0)} ms faster than at QUORUM`;
+}
+
+function cost({ stale, answered, staleShare }: CounterfactualReads): string {
+  if (staleShare === undefined) return 'their staleness is unknown, because a replica did not reply';
+  return `${answered < SAMPLES_MIN ? `${stale} of ${answered}` : percent(staleShare)} would have been stale`;
 }
 
 function percent(share: number): string {

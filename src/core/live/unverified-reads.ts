@@ -24,9 +24,17 @@ export function incompleteReads({ levels }: Counterfactual): number {
   return all === undefined ? 0 : all.asked - all.answered;
 }
 
-/** Removes the stale shares and predictions that missing replies leave unknown. The counts stay. */
-export function withoutUnknownShares({ counterfactual, staleness }: Sampled): Sampled {
-  if (incompleteReads(counterfactual) === 0) return { counterfactual, staleness };
+export function reachesAllPeers({ links }: LiveSample): boolean {
+  return links.every(({ state }) => state === 'alive');
+}
+
+/**
+ * Removes the stale shares and predictions that missing replies leave unknown. The counts stay.
+ *
+ * @param isConnected - false if a node is unreachable now, which samples from before the failure do not show
+ */
+export function withoutUnknownShares({ counterfactual, staleness }: Sampled, isConnected = true): Sampled {
+  if (isConnected && incompleteReads(counterfactual) === 0) return { counterfactual, staleness };
   const masked = <T extends { readonly reads: CounterfactualReads }>(one: T): T =>
     one.reads.stale === one.reads.answered ? one : { ...one, reads: { ...one.reads, staleShare: undefined } };
   return {
@@ -43,9 +51,9 @@ export function withoutUnknownShares({ counterfactual, staleness }: Sampled): Sa
  * Returns a sample's traffic per level. An older node counts unverified reads as fresh, so its fresh reads are treated
  * as unverified while it cannot reach a peer.
  */
-export function trafficIn({ levels, links }: LiveSample): readonly LevelSample[] {
-  if (links.every(({ state }) => state === 'alive')) return levels;
-  return levels.map((one) => {
+export function trafficIn(sample: LiveSample): readonly LevelSample[] {
+  if (reachesAllPeers(sample)) return sample.levels;
+  return sample.levels.map((one) => {
     const { checked, stale, unverified } = one.reads;
     return unverified === undefined
       ? { ...one, reads: { ...one.reads, checked: stale, unverified: checked - stale } }

@@ -80,6 +80,7 @@ test('staleness estimates are weighted by read count', (t) => {
   const estimate = (reads: number, predicted: number) =>
     sampleOf(1, {
       counterfactual: clusterLive([]).counterfactual,
+      links: [],
       staleness: [
         { level: 'ONE', reads, predicted, measured: predicted, calibrationError: 0.1 },
         { level: 'QUORUM', reads: 0 },

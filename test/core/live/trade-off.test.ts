@@ -19,6 +19,7 @@ test('the trade-off states the time saved, the stale share and the sample size',
     sentence({ stale: 20 }),
     'Reads at ONE would be 38 ms faster than at QUORUM; 2.1 % would have been stale (n = 940).',
   );
+  t.regex(sentence({ reads: 3, stale: 1 }), /; 1 of 3 would have been stale/);
   t.regex(sentence({ quorumMs: 1 }), /no faster than at QUORUM; 0 % would/);
 });
 
@@ -28,7 +29,7 @@ test('the trade-off gives no stale share during a partition', (t) => {
 });
 
 test('the trade-off explains why there is nothing to compare', (t) => {
-  t.regex(sentence({ reads: 3 }), /^Too few sampled reads.*n = 3 .* sample 1 % of reads/);
+  t.regex(sentence({ reads: 0 }), /^No read was sampled.* sample 1 % of reads/);
   t.regex(sentence({ reads: 0, share: 0 }), /^Sampling is off/);
   t.regex(tradeOffSentence(clusterLive([]).counterfactual), /^No node/);
 });

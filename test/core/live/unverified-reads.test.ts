@@ -8,6 +8,7 @@ import { NO_VERSION } from '../../../src/core/register/version.js';
 import { sampleOf } from '../../adapters/grpc/admin/fake-live.js';
 
 const HOMES = ['n1', 'n2', 'n3'];
+const CUT = [{ peer: 'n3', state: 'dead', queuedBytes: 0 }] as const;
 const HELD = { accepted: NO_VERSION, version: NO_VERSION, weak: false, isAbsent: true };
 
 function logWithRepliesFrom(nodes: readonly string[]): CounterfactualLog {
@@ -24,7 +25,9 @@ function logWithRepliesFrom(nodes: readonly string[]): CounterfactualLog {
 }
 
 function merged(...samples: readonly Partial<LiveSample>[]) {
-  return clusterLive(samples.map((fields) => ({ address: 'host:1', node: 'n1', sample: sampleOf(1, fields) })));
+  return clusterLive(
+    samples.map((fields) => ({ address: 'host:1', node: 'n1', sample: sampleOf(1, { links: [], ...fields }) })),
+  );
 }
 
 test('staleness is known if every replica replied', (t) => {
@@ -48,11 +51,16 @@ test('one isolated node makes the staleness of the cluster unknown', (t) => {
   t.is(live.staleness[0]!.predicted, undefined);
 });
 
+test('samples from before a partition do not describe staleness during it', (t) => {
+  const live = merged({ ...logWithRepliesFrom(HOMES).sample(1, 0), links: CUT });
+  t.is(live.counterfactual.levels[0]!.reads.staleShare, undefined);
+});
+
 test('the fresh reads of an older node with an unreachable peer count as unverified', (t) => {
   const levels = sampleOf(1).levels.map((one) => ({
     ...one,
     reads: { ...one.reads, checked: 5, stale: 1, unverified: undefined },
   }));
-  t.like(merged({ levels }).levels[0]!.reads, { checked: 1, stale: 1, unverified: 4 });
-  t.like(merged({ levels, links: [] }).levels[0]!.reads, { checked: 5, stale: 1, unverified: 0 });
+  t.like(merged({ levels, links: CUT }).levels[0]!.reads, { checked: 1, stale: 1, unverified: 4 });
+  t.like(merged({ levels }).levels[0]!.reads, { checked: 5, stale: 1, unverified: 0 });
 });

@@ -16,7 +16,9 @@ async function attach(t: ExecutionContext, folder: string, args: readonly string
     cli.child.kill('SIGTERM');
     return cli.finished;
   };
-  t.teardown(async () => void (await stop()));
+  t.teardown(async () => {
+    await stop();
+  });
   await cli.waitForOutput(/\}\n$/);
   const { console: url } = JSON.parse(cli.out) as { readonly console: string };
   t.truthy(url, cli.out);
@@ -55,6 +57,24 @@ test.serial('from one address, the console shows all nodes and their traffic, an
     t.is((await control(fault)).status, 400);
   t.regex((await cliIn(folder)('console', ...seed, '--port', new URL(url).port)).err, /cannot listen.*another --port/);
   await openPage.body!.cancel();
+
+  // Only reads at QUORUM and ALL repair replicas, so browsing must not cause any.
+  const repairingReads = () =>
+    Promise.all(
+      cluster.nodes.map(async ({ http }) => {
+        const metrics = await (await fetch(`http://${http}/metrics`)).text();
+        return metrics.match(/^fulcrum_request_duration_seconds_count.*"get".*"(?:QUORUM|ALL)".*$/gm) ?? [];
+      }),
+    );
+  const before = await repairingReads();
+  t.not(before.flat().length, 0);
+  for (const request of [
+    { do: 'list', prefix: '' },
+    { do: 'read', key: 'a' },
+    { do: 'inspect', key: 'a' },
+  ] as const)
+    await talkTo(url).keys(request);
+  t.deepEqual(await repairingReads(), before);
 
   await cluster.add();
   await cluster.kill('n1');
@@ -98,6 +118,18 @@ test.serial('on a detached cluster, the console injects faults and edits keys by
   t.is((await db.get(key)).expiresAtMs, undefined);
   await keys({ do: 'delete', key, expect: version });
   t.false((await db.get(key)).found);
+
+  t.is((await control({ do: 'partition', apart: ['n1'] })).status, 200);
+  await until(async () => (await state()).nodes.map((node) => node.state).join() === 'not-ready,up,up');
+  // Repeat the requests, so that the isolated node gets its turn.
+  for (const name of names.slice(1, 7)) {
+    t.is((await keys({ do: 'list', prefix: name })).items.length, 1);
+    await keys({ ...save, key: name, expect: (await keys({ do: 'read', key: name })).version });
+    t.like(await keys({ do: 'inspect', key: name }), {
+      verdict: 'diverged',
+      replicas: [{ node: 'n1', state: 'behind' }],
+    });
+  }
 
   t.is((await control({ do: 'kill', node: 'n3' })).status, 200);
   t.is((await control({ do: 'heal' })).status, 200);
