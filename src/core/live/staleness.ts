@@ -13,6 +13,8 @@ export interface HeldVersion {
   /** The accepted ballot or, if that is unknown, the ballot that created the version. */
   readonly accepted: BallotOrderFields;
   readonly version: Version;
+  /** When the latest write was requested. Default: the version's time, which an owner's later writes do not advance. */
+  readonly writtenAt?: Micros | undefined;
   /** True if the value comes from a last-writer-wins write, whose ballot is its timestamp. */
   readonly weak: boolean;
   /** True if the key was deleted, has expired or was never written. */
@@ -40,6 +42,8 @@ export interface Staleness {
 
 /** A write older than this counts as completed even if no coordinator has a record of acknowledging it. */
 const IN_FLIGHT_MICROS = ATTEMPT_TIMEOUT_MS * 1_000;
+/** A contended consensus write can take several attempts. */
+const CONSENSUS_IN_FLIGHT_MICROS = 5 * IN_FLIGHT_MICROS;
 
 /** Returns how far behind the read is, or undefined if it is not stale. */
 export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Staleness | undefined {
@@ -60,7 +64,7 @@ export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Stal
     (one) => isMintedBelow(answer.accepted, one.accepted) && !sameVersion(one.version, answer.version),
   );
   const isChosen = later.length >= majority(known.replicas);
-  const certain = later.filter(({ weak, version }) => isChosen || (weak && version.time <= begunAt - IN_FLIGHT_MICROS));
+  const certain = later.filter((one) => (isChosen || one.weak) && completedBeforeRead(one, known));
   if (certain.length === 0) return undefined;
   return {
     versions: 1,
@@ -69,6 +73,15 @@ export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Stal
       begunAt,
     ),
   };
+}
+
+/** The replicas are queried after the read, so they may hold writes that were concurrent with it. */
+function completedBeforeRead(
+  { version, weak, writtenAt = 0 }: HeldVersion,
+  { begunAt, acknowledged }: StalenessEvidence,
+): boolean {
+  if (acknowledged.some((write) => write.at > begunAt && sameVersion(write.version, version))) return false;
+  return Math.max(version.time, writtenAt) <= begunAt - (weak ? IN_FLIGHT_MICROS : CONSENSUS_IN_FLIGHT_MICROS);
 }
 
 export function newestOf<H extends HeldVersion>(held: readonly H[]): H {

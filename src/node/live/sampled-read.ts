@@ -94,7 +94,13 @@ export class SampledRead implements ReplySink {
 
   #held(accepted: BallotOrderFields, state: State | null): HeldVersion {
     const isAbsent = state === null || !state.hasValue || state.isExpired(this.#context.clock.physicalMicros());
-    return { accepted, version: state?.version ?? NO_VERSION, weak: state?.weak === true, isAbsent };
+    return {
+      accepted,
+      version: state?.version ?? NO_VERSION,
+      writtenAt: state?.opTimeMax,
+      weak: state?.weak === true,
+      isAbsent,
+    };
   }
 
   #elapsedMs(): number {

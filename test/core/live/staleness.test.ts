@@ -48,6 +48,13 @@ test('a read is stale if it misses a write that a majority holds', (t) => {
   t.deepEqual(stalenessOf(held(old), known({ held: [held(old), held(third), held(third)] })), { versions: 1, ms: 0 });
 });
 
+test('a write that may have reached a majority only after the read started does not make it stale', (t) => {
+  const inFlight = held(first, { writtenAt: NOW - 50 * MS });
+  t.is(stalenessOf(held(old), known({ held: [held(old), inFlight, inFlight] })), undefined);
+  const slow = known({ acknowledged: [acknowledged(first, NOW + 1)], held: [held(old), held(first), held(first)] });
+  t.is(stalenessOf(held(old), slow), undefined);
+});
+
 test('a read is stale if it misses an old LWW write held by one replica', (t) => {
   const weak = held(ballotAt(NOW - 3_000 * MS), { weak: true });
   t.deepEqual(stalenessOf(held(old), known({ held: [held(old), weak] })), { versions: 1, ms: 3_000 });
