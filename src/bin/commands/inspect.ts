@@ -29,7 +29,7 @@ async function inspect(key: string, options: NodesOptions, output: Output): Prom
   const rows = replicas.map((replica) => rowOf(replica, output.style));
   output.result(
     { key, verdict, replicas: replicas.map(documentOf) },
-    textTable(['replica', 'state', 'value', 'version', 'written', 'expires'], rows, output.style),
+    textTable(['replica', 'state', 'value', 'version', 'expires'], rows, output.style),
     '',
     summary,
     ...replicas.flatMap(({ problem }) => problem ?? []),
@@ -40,13 +40,12 @@ async function inspect(key: string, options: NodesOptions, output: Output): Prom
 
 function documentOf({ copy, ...replica }: Replica): object {
   if (copy == null) return { ...replica, content: copy === null ? 'absent' : 'unknown' };
-  const { content, version, value, valueBytes, writtenAtMs, expiresAtMs } = copy;
+  const { content, version, value, valueBytes, expiresAtMs } = copy;
   return {
     ...replica,
     content,
     ...(content === 'value' && { value: toJson(value), valueBytes }),
     version,
-    writtenAtMs,
     expiresAtMs,
   };
 }
@@ -59,7 +58,6 @@ function rowOf({ node, isLearner, state, copy }: Replica, style: Style): string[
     paint(state),
     valueText(copy),
     copy?.version ?? '-',
-    time(copy?.writtenAtMs),
     time(copy?.expiresAtMs),
   ];
 }

@@ -27,7 +27,7 @@ export interface KeyRow {
   readonly expiresAtMs?: number | undefined;
 }
 
-export interface ReplicaView extends Partial<Pick<ReportedCopy, 'version' | 'writtenAtMs' | 'expiresAtMs'>> {
+export interface ReplicaView extends Partial<Pick<ReportedCopy, 'version' | 'expiresAtMs'>> {
   readonly node: string;
   readonly isLearner: boolean;
   readonly state: ReplicaState;

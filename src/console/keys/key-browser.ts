@@ -76,12 +76,11 @@ async function readForEditing(store: KeyStore, key: string): Promise<Stored | un
 
 function replicaView({ copy, ...replica }: ReplicaComparison['replicas'][number]): ReplicaView {
   if (copy == null) return { ...replica, content: copy === null ? 'absent' : 'unknown' };
-  const { content, version, writtenAtMs, expiresAtMs, value } = copy;
+  const { content, version, expiresAtMs, value } = copy;
   return {
     ...replica,
     content,
     version,
-    writtenAtMs,
     expiresAtMs,
     preview: content === 'value' ? previewOf(value) : undefined,
   };

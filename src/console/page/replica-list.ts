@@ -42,9 +42,9 @@ export class ReplicaList {
 }
 
 function itemOf(replica: ReplicaView, zone: string | undefined): HTMLElement {
-  const { node, isLearner, state, content, preview, problem, version, writtenAtMs, expiresAtMs } = replica;
-  const time = (label: string, ms: number | undefined) => ms && `${label} ${new Date(ms).toLocaleString()}`;
-  const facts = [time('written', writtenAtMs), time('expires', expiresAtMs), version].filter(Boolean).join(' · ');
+  const { node, isLearner, state, content, preview, problem, version, expiresAtMs } = replica;
+  const expiry = expiresAtMs && `expires ${new Date(expiresAtMs).toLocaleString()}`;
+  const facts = [version && `version ${version}`, expiry].filter(Boolean).join(' · ');
   return el(
     'li',
     { class: state, 'data-replica': node },

@@ -8,7 +8,6 @@ export interface ReportedCopy {
   /** Undefined unless `content` is `value`. */
   readonly value: unknown;
   readonly valueBytes: number;
-  readonly writtenAtMs: number;
   readonly expiresAtMs?: number | undefined;
   /** The ballot under which the replica accepted this state. The highest ballot is the newest. */
   readonly ballot: Ballot;

@@ -7,7 +7,6 @@ function copyOf(version: string, time: number, content: ReportedCopy['content'] 
     version,
     value: 1,
     valueBytes: 1,
-    writtenAtMs: 0,
     ballot: { time, node: 'n1', incarnation: 'a', sub: 0 },
   };
 }

@@ -43,7 +43,6 @@ function copyMessage({ accepted, state }: ReplicaRecord, now: Micros): object | 
     // Copy the value, because a later write may reuse the record's memory before the reply is encoded.
     value: content === 'value' ? Buffer.from(value!) : undefined,
     encoding: encoding.toUpperCase(),
-    writtenAtMs: Math.floor(version.time / 1_000),
     expiresAtMs: expiresAt === 0 ? undefined : Math.floor(expiresAt / 1_000),
     ballot: accepted,
   };
