@@ -4,7 +4,7 @@
  */
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
 import { isMintedBelow, type BallotOrderFields, type Micros } from '../register/ballot.js';
-import { ATTEMPT_TIMEOUT_MS } from '../defaults.js';
+import { ATTEMPT_TIMEOUT_MS, TOTAL_TIMEOUT_MS } from '../defaults.js';
 import { majority } from '../level.js';
 import { sameVersion, type Version } from '../register/version.js';
 
@@ -43,7 +43,7 @@ export interface Staleness {
 /** A write older than this counts as completed even if no coordinator has a record of acknowledging it. */
 const IN_FLIGHT_MICROS = ATTEMPT_TIMEOUT_MS * 1_000;
 /** A contended consensus write can take several attempts. */
-const CONSENSUS_IN_FLIGHT_MICROS = 5 * IN_FLIGHT_MICROS;
+const CONSENSUS_IN_FLIGHT_MICROS = TOTAL_TIMEOUT_MS * 1_000;
 
 /** Returns how far behind the read is, or undefined if it is not stale. */
 export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Staleness | undefined {
