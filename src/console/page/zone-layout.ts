@@ -5,7 +5,7 @@ import type { Point } from './ring-geometry.js';
 const CELL = 76;
 const PADDING = 8;
 const TITLE_HEIGHT = 32;
-const WIDTH_MIN = 190;
+const WIDTH_MIN = 180;
 /** Space between neighbouring boxes, for the label of their link. */
 const GAP = 120;
 
@@ -19,7 +19,7 @@ export class ZoneLayout {
   /** `sizes` has the number of nodes in each zone. */
   constructor(sizes: readonly number[]) {
     const most = Math.max(...sizes);
-    this.#columns = most <= 3 ? most : Math.ceil(Math.sqrt(most));
+    this.#columns = Math.ceil(Math.sqrt(most));
     this.width = Math.max(WIDTH_MIN, this.#columns * CELL + 2 * PADDING);
     this.height = TITLE_HEIGHT + Math.ceil(most / this.#columns) * CELL + PADDING;
     const radius = sizes.length === 1 ? 0 : 0.5 / Math.sin(Math.PI / sizes.length);
