@@ -13,7 +13,7 @@ import type { AdminHandlerDeps } from './admin-server.js';
 export function inspectHandler({ admin, hello }: AdminHandlerDeps, guard: AuthGuard): UntypedHandleCall {
   return (call: ServerUnaryCall<{ readonly key: string }, object>, answer: sendUnaryData<object>): void => {
     const { key } = call.request;
-    const refused = keyRefusal(key) ?? guard.checkRead(call, key);
+    const refused = guard.checkRead(call, key) ?? keyRefusal(key);
     if (refused !== undefined) return answer(refused);
     admin.inspect(key, ({ voters, learners, addresses, record }) => {
       const { process, nodes, clock } = hello();
