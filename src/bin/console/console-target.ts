@@ -7,6 +7,7 @@ import type { ConsoleNode } from '../../console/ports.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { FulcrumError } from '../../core/errors.js';
 import { isLoopback } from '../../core/insecure-bind.js';
+import type { Membership } from '../../core/ring.js';
 import type { NodeReport } from '../../ports/admin.js';
 import type { ObservedNodes } from '../cluster/observed-nodes.js';
 
@@ -81,10 +82,18 @@ function remoteTarget(pool: AdminPool, seeds: readonly string[]): TargetSource {
 /** Returns the current and joining nodes, with their advertised addresses. */
 function membersIn({ nodes, members }: NodeReport): ConsoleNode[] {
   const ids = [...new Set([...members.nodes, ...(members.goal?.nodes ?? [])])];
+  const zones = new Map([members.goal ?? members, members].flatMap(zoneEntries));
   return ids
     .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
     .map((id) => ({
       id,
       address: nodes.find((node) => node.id === id)?.address ?? members.addresses[id]!.clients,
+      zone: zones.get(id),
     }));
+}
+
+function zoneEntries({
+  zones = {},
+}: Membership & { readonly zones?: Readonly<Record<string, string>> | undefined }): [node: string, zone: string][] {
+  return Object.entries(zones);
 }
