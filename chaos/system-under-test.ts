@@ -1,5 +1,5 @@
 /** The system under test: a Fulcrum or Cassandra cluster with fault injection. */
-import type { Client, ConnectOptions } from '../src/index.js';
+import type { Admin, Client, ConnectOptions } from '../src/index.js';
 import type { ChaosTarget } from './faults/fault.js';
 import type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 
@@ -8,9 +8,9 @@ export interface SystemUnderTest extends ChaosTarget {
   /** The nodes, each with the host:port that clients connect to. */
   readonly nodes: readonly { readonly id: string; readonly address: string; readonly zone?: string | undefined }[];
   /** Connects a client, by default to all nodes. */
-  connect(
-    options: Pick<ConnectOptions, 'nodes' | 'discover' | 'name'> & { readonly zone?: string | undefined },
-  ): Promise<Client>;
+  connect(options: Pick<ConnectOptions, 'nodes' | 'discover' | 'name' | 'zone'>): Promise<Client>;
+  /** Returns the admin client. Only a Fulcrum cluster has one. */
+  admin?(): Promise<Admin>;
   /** Applies a partition such as `n1 | n2 n3`, replacing the previous one. */
   partition(expression: string): Promise<void>;
   /** Sets the added latency of one direction of a link; 0 removes it. `*` means every node. */

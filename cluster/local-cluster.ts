@@ -12,6 +12,7 @@ import {
   type ConflictsOptions,
   type ConnectOptions,
   type MemberChange,
+  type Zones,
   type Policy,
   type PolicyStep,
 } from '../src/index.js';
@@ -29,7 +30,7 @@ import { allFinished, selectNodes } from './node-selection.js';
 import { nextId, topologyAfter, withNewNode } from './planned-topology.js';
 import {
   clientAddress,
-  memberAddress,
+  additionOf,
   nodeNamed,
   type NodeTopology,
   type Topology,
@@ -187,7 +188,7 @@ export class LocalCluster implements AsyncDisposable {
     });
     const node = grown.nodes.at(-1)!;
     await this.#start(node, 'listening');
-    await this.#change({ kind: 'add', node: node.id, at: memberAddress(node) }, options);
+    await this.#change(additionOf(node), options);
     await awaitLinks(this.#cluster.topology.nodes);
     return node.id;
   }
@@ -219,6 +220,11 @@ export class LocalCluster implements AsyncDisposable {
   /** Changes the replication factor. Resolves when rebalancing is complete. */
   async changeReplicas(replicas: number, options: ChangeMembersOptions = {}): Promise<void> {
     await this.#change({ kind: 'replicas', replicas }, options);
+  }
+
+  /** Assigns nodes to zones, such as `{ n1: 'eu', n2: 'us', n3: 'ap' }`. Resolves when rebalancing is complete. */
+  async changeZones(zones: Zones, options: ChangeMembersOptions = {}): Promise<void> {
+    await this.#change({ kind: 'zones', zones }, options);
   }
 
   /**

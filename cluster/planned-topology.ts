@@ -9,6 +9,7 @@ import { invalidArgument } from '../src/core/errors.js';
 import { formatAddress, hostOf, parseAddress } from '../src/core/cluster-file/address.js';
 import { isLoopback } from '../src/core/insecure-bind.js';
 import { checkZones, refuseOtherZones, zoneAt, zoneOfNewNode } from './planned-zones.js';
+import { zoneOf } from '../src/core/placement/zones.js';
 
 export const LOOPBACK = '127.0.0.1';
 const NODES_DEFAULT = 3;
@@ -145,6 +146,7 @@ export function topologyAfter(topology: Topology, change: MemberChange, replicas
     dial && Object.fromEntries(Object.entries(dial).filter(([id]) => stays(id)));
   const nodes = topology.nodes
     .filter(({ id }) => stays(id))
+    .map((node) => (change.kind === 'zones' ? { ...node, zone: zoneOf(change.zones, node.id) ?? node.zone } : node))
     .map((node) => (node.dial === undefined ? node : { ...node, dial: withoutLeft(node.dial) }));
   return { ...topology, replicas, nodes };
 }

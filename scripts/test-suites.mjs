@@ -54,6 +54,7 @@ const QUICK = [
   'test/integration/security/users.test.ts',
   'test/integration/watch/lock.test.ts',
   'test/integration/watch/watch.test.ts',
+  'test/integration/zones/client.test.ts',
   'test/sim/scenarios.test.ts',
   'test/sim/seeds.test.ts',
 ];
@@ -67,6 +68,7 @@ const HEAVY = [
   'test/integration/engines/cassandra.test.ts',
   'test/integration/install',
   'test/integration/watch/connections.test.ts',
+  'test/integration/zones/zone-loss.test.ts',
   'test/sim/mutants/mutants.test.ts',
 ];
 

@@ -129,6 +129,8 @@ export type { ChangeMembersOptions, ChangePolicyOptions, ConflictLedger, Conflic
 export type { Member, Members, MemberState, NodeStatus } from './client/members.js';
 export type { MemberAddress, MemberChange } from './core/members/rebalance-plan.js';
 export type { Membership } from './core/ring.js';
+export type { ZoneStatus } from './core/members/zone-survival.js';
+export type { Zones } from './core/placement/zones.js';
 export type { Grants } from './core/permissions.js';
 export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport } from './ports/admin.js';
 

@@ -5,11 +5,15 @@ import type { Client } from '../../src/client/client.js';
 import { checkConvergence, type ReplicaDump, type ReplicaRecord } from '../checkers/convergence.js';
 import type { HistoryEvent } from '../history.js';
 import { HistoryWriter, historyTimeMs, labelOf } from '../history-writer.js';
+import { latestReport } from '../../src/client/members.js';
+import type { Admin } from '../../src/client/admin.js';
 
 interface ReplicaReader {
   /** One client pinned to each node, by node id. */
   readonly clients: ReadonlyMap<string, Client>;
   readonly replicas: number;
+  /** Supplies the placement table. Required for a cluster with zones. */
+  readonly admin?: Admin | undefined;
   readonly keys: readonly string[];
   /** Nodes that are allowed to catch up late. Their records are not compared with those of the other replicas. */
   readonly late?: readonly string[] | undefined;
@@ -27,7 +31,10 @@ const READ_TIMEOUT_MS = 5_000;
 
 /** Waits up to `timeoutMs` for all replicas of every key to be identical. */
 export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number): Promise<Converged> {
-  const ring = new Ring({ nodes: [...reader.clients.keys()], replicas: reader.replicas });
+  const members = latestReport((await reader.admin?.status()) ?? [])?.members;
+  const ring = new Ring(
+    members?.placement ? members : { nodes: [...reader.clients.keys()], replicas: reader.replicas },
+  );
   const { late = [] } = reader;
   const homes = (key: string): readonly string[] => ring.homeReplicas(key).filter((node) => !late.includes(node));
   const startMs = historyTimeMs();

@@ -137,7 +137,8 @@ async function runOn(
   // Connect to each node again, because nodes may have joined or left during the run.
   const present = await pinnedClients(cluster);
   if (engine === 'cassandra') await repair(keys, any);
-  const converged = await awaitConvergence({ clients: present, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);
+  const admin = await cluster.admin?.();
+  const converged = await awaitConvergence({ clients: present, admin, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);
   await readFinals(keys, any, history);
   watcher?.phase('checking', history);
   const operations = pairOperations(history);

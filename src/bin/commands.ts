@@ -37,6 +37,11 @@ export const COMMANDS: readonly ListedCommand[] = [
       () => import('./commands/members/replace.js'),
     ],
     ['replicas [options] <number>', 'change the replication factor', () => import('./commands/members/replicas.js')],
+    [
+      'zones [options] [assignments...]',
+      'show zones, or assign nodes to zones',
+      () => import('./commands/members/zones.js'),
+    ],
     ['policy [options] [policy]', 'show or change the consistency policy', () => import('./commands/policy.js')],
   ]),
   ...group('Back up and move data:', [

@@ -120,8 +120,8 @@ export class Admin {
   }
 
   /**
-   * Adds a running node, decommissions a node, or changes the replication factor, and resolves when rebalancing has
-   * finished. The cluster keeps serving requests. Repeating the call waits for the change in progress.
+   * Adds a running node, decommissions a node, or changes the replication factor or the zones, and resolves when
+   * rebalancing has finished. The cluster keeps serving requests. Repeating the call waits for the same change.
    *
    * If no node can accept the change, the request is retried for 30 s. An error with `definite: false` means that the
    * change may have been accepted.

@@ -1,10 +1,11 @@
-/** Requests a membership change (join, decommission or replication factor) and waits for the rebalance to finish. */
+/** Requests a membership change (join, decommission, replication factor or zones) and waits for the rebalance. */
 import { causeOnly } from '../core/nested-failure.js';
 import { FulcrumError, type ErrorCode } from '../core/errors.js';
 import type { LayoutChange } from '../core/members/rebalance-plan.js';
 import type { MemberReport } from '../ports/admin.js';
 import type { Clock } from '../ports/clock.js';
-import { latestReport, type Members, type NodeStatus } from './members.js';
+import { checkZonesSupported, latestReport, type Members, type NodeStatus } from './members.js';
+import { sameZones } from '../core/placement/zones.js';
 
 /** How long the request is retried: enough for a node to restart, without hanging on a cluster that has no majority. */
 const SUBMIT_TIMEOUT_MS = 30_000;
@@ -40,7 +41,7 @@ export async function runMemberChange(
 ): Promise<Members> {
   const { clock } = cluster;
   const beganMs = clock.monotonicMs();
-  const before = await submitChange(cluster, beganMs + Math.min(timeoutMs, SUBMIT_TIMEOUT_MS));
+  const before = await submitChange(cluster, change, beganMs + Math.min(timeoutMs, SUBMIT_TIMEOUT_MS));
   for (let [most, looks] = [0, 0]; ; looks += 1) {
     // Tolerate failed polls, because nodes may be briefly unreachable.
     let failure: unknown;
@@ -61,10 +62,11 @@ export async function runMemberChange(
 }
 
 /** Retries the change, which is idempotent, until a node accepts it. Returns the previous membership configuration. */
-async function submitChange(cluster: ChangingCluster, endMs: number): Promise<MemberReport> {
+async function submitChange(cluster: ChangingCluster, change: LayoutChange, endMs: number): Promise<MemberReport> {
   const { clock, status, ask } = cluster;
   // Fail immediately if no node responds at the start: the addresses are wrong or the cluster is not running.
   let nodes = await status();
+  checkZonesSupported(change, nodes);
   let failure: FulcrumError | undefined;
   for (let asks = 0; ; asks += 1) {
     try {
@@ -91,7 +93,8 @@ async function pause({ clock, isClosed }: ChangingCluster, times: number): Promi
   throw new FulcrumError({ code: 'ABORTED', message, definite: false, retryable: true });
 }
 
-function isMade(change: LayoutChange, { nodes, replicas }: MemberReport): boolean {
+function isMade(change: LayoutChange, { nodes, replicas, zones }: MemberReport): boolean {
+  if (change.kind === 'zones') return sameZones(nodes, zones, { ...zones, ...change.zones });
   if (change.kind === 'replicas') return replicas === change.replicas;
   return nodes.includes(change.node) === (change.kind === 'add');
 }

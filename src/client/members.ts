@@ -1,5 +1,5 @@
 /** Combines the status reports of all nodes into one view of the cluster's membership. */
-import type { Layout } from '../core/members/rebalance-plan.js';
+import type { Layout, LayoutChange } from '../core/members/rebalance-plan.js';
 import { Ring, type Membership } from '../core/ring.js';
 import { workLeft } from '../core/members/rebalance-progress.js';
 import type { MemberReport, NodeReport } from '../ports/admin.js';
@@ -7,6 +7,8 @@ import type { NodeAddress } from '../ports/pipe.js';
 import type { FulcrumError } from '../core/errors.js';
 import { invalidArgument, retryableRefusal } from '../core/errors.js';
 import { supportsFeature, WIRE_VERSION_MIN } from '../core/wire-version.js';
+import { zoneStatuses, type ZoneStatus } from '../core/members/zone-survival.js';
+import { zoneOf } from '../core/placement/zones.js';
 
 /** One node's status report, or the error from requesting it. */
 export interface NodeStatus extends NodeAddress {
@@ -27,6 +29,8 @@ export type MemberState = 'voting' | 'joining' | 'leaving' | 'learning' | 'start
 
 export interface Member {
   readonly id: string;
+  /** The node's zone. Absent in a cluster without zones. */
+  readonly zone?: string | undefined;
   /** The node's client address, as host:port. */
   readonly address: string;
   /** The node's HTTP address, as host:port. */
@@ -48,6 +52,8 @@ export interface Members {
   /** The replication factor. */
   readonly replicas: number;
   readonly nodes: readonly Member[];
+  /** Each zone, and whether the cluster would survive its loss now. Absent in a cluster without zones. */
+  readonly zones?: readonly ZoneStatus[] | undefined;
   /** The target of the membership change in progress, or null if there is none. */
   readonly wanted: Membership | null;
   /** The remaining work of the membership change in progress, counted in nodes and replicas to add or remove. */
@@ -64,13 +70,15 @@ export function latestReport(nodes: readonly NodeStatus[]): NodeReport | undefin
 
 /** Builds the membership view. `latest` is the newest membership configuration that `nodes` reported. */
 export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): Members {
-  const { replicas, goal, addresses } = latest;
-  const ring = new Ring({ nodes: latest.nodes, replicas });
+  const { replicas, goal, addresses, zones, placement } = latest;
+  const ring = new Ring({ nodes: latest.nodes, replicas, zones, placement });
   const reports = nodes.flatMap(({ report }) => report ?? []);
+  const voters = reports.filter(({ members }) => members.phase === 'voting').map(({ node }) => node);
   return {
     replicas: ring.replicas,
     nodes: nodes.map(({ id, address, report }) => ({
       id,
+      ...(zones && { zone: zoneOf(zones, id) ?? zoneOf(goal?.zones, id) }),
       address,
       http: addresses[id]?.http ?? '',
       state: stateOf(id, report?.members, latest),
@@ -80,6 +88,7 @@ export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): M
       release: report?.release ?? lastKnownRelease(id, nodes),
       wireVersion: report === undefined ? 0 : report.wireVersion || WIRE_VERSION_MIN,
     })),
+    ...(zones && { zones: zoneStatuses(latest, voters) }),
     wanted: goal ?? latest.next,
     left: workLeft(layoutOf(latest), movedBy(nodes, latest)),
     wireVersion: Math.min(...reports.map((report) => report.commonWireVersion || WIRE_VERSION_MIN)),
@@ -98,6 +107,15 @@ export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: 
     if (!lost.includes(node.id))
       throw invalidArgument(`${node.id} does not answer: wait for it, or declare it lost too. Nothing was changed.`);
   }
+}
+
+/** Throws INVALID_ARGUMENT if the change names a zone and a node is too old for zones. It would ignore the name. */
+export function checkZonesSupported(change: LayoutChange, nodes: readonly NodeStatus[]): void {
+  if (change.kind !== 'zones' && (change.kind !== 'add' || change.zone === undefined)) return;
+  const older = nodes.filter(({ report }) => report !== undefined && !supportsFeature('zones', report.wireVersion));
+  if (older.length === 0) return;
+  const names = older.map(({ id }) => id).join(', ');
+  throw invalidArgument(`Upgrade ${names} to this release before using zones. Nothing was changed.`);
 }
 
 /**
@@ -131,8 +149,8 @@ function stateOf(id: string, own: MemberReport | undefined, { nodes, goal, next 
   return (goal ?? next)?.nodes.includes(id) === false ? 'leaving' : 'voting';
 }
 
-function layoutOf({ nodes, replicas, addresses, goal, next, isSettling }: MemberReport): Layout {
-  return { nodes, replicas, addresses, goal, move: next && { to: next, isSettling } };
+function layoutOf({ next, isSettling, ...members }: MemberReport): Layout {
+  return { ...members, move: next && { to: next, isSettling } };
 }
 
 /** Returns the progress of the current rebalancing step, from 0 to 1, averaged over its target nodes. */

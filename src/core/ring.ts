@@ -1,16 +1,26 @@
 /**
- * Consistent hashing with virtual nodes: maps each key to an ordered list of replicas. During a rebalance
- * (docs/protocol.md rule 18) the ring holds both the old and the new placement, and determines who votes.
+ * Maps each key to an ordered list of replicas, by consistent hashing or, with zones, by a placement table. During a
+ * rebalance (docs/protocol.md rule 18) the ring holds both the old and the new placement, and determines who votes.
  */
 import { RESERVED_PREFIX } from './idempotency-record.js';
 import { VIRTUAL_NODES } from './defaults.js';
 import { hashText } from './hash.js';
 import { majority } from './level.js';
+import { mergedEnds, rangeIndexOf, replicasAt, shareOfHashes, type HashRanges } from './placement/hash-ranges.js';
+import { rangesOf, withRotatingPrimaries, type PlacementTable } from './placement/placement-table.js';
+import { virtualNodeRanges } from './placement/virtual-nodes.js';
+import type { Zones } from './placement/zones.js';
 
 export interface Membership {
   readonly nodes: readonly string[];
   /** The replication factor. */
   readonly replicas: number;
+  /** The zone of every node. Absent in a cluster without zones. */
+  readonly zones?: Zones | undefined;
+  /** The replicas of each hash range. Absent without zones, and in a requested membership that is not planned yet. */
+  readonly placement?: PlacementTable | undefined;
+  /** The planned placement, if reaching it takes further rebalance steps. */
+  readonly targetPlacement?: PlacementTable | undefined;
 }
 
 /**
@@ -50,7 +60,10 @@ export class Ring {
   readonly #virtualNodes: number;
   /** Interns replica lists, so that they can be compared by identity even across membership changes. */
   readonly #lists = new Map<string, readonly string[]>();
-  #circle!: Circle;
+  /** The owner of each virtual node, which orders the fallback nodes. */
+  #owners!: HashRanges;
+  #replicas = 0;
+  #zones: Zones | undefined;
   #ends!: Uint32Array;
   /** `#arcs[i]` covers the hashes up to `#ends[i]`. */
   #arcs!: readonly Arc[];
@@ -71,17 +84,18 @@ export class Ring {
 
   /** Rebuilds the ring for a new membership. */
   setMembership({ move, lost = [], ...members }: RingOptions): void {
-    const circle = circleOf(members, this.#virtualNodes);
-    const next = move == null ? circle : circleOf(move.to, this.#virtualNodes);
+    const current = this.#rangesOf(members);
+    const next = move == null ? current : this.#rangesOf(move.to);
     const isSettling = move?.isSettling === true;
     this.#move = move ?? undefined;
     this.#lost = lost;
     this.version += 1;
-    this.#circle = circle;
-    this.#ends = move == null ? circle.ends : Uint32Array.from([...circle.ends, ...next.ends]).sort();
+    this.#owners = virtualNodeRanges(members.nodes, 1, this.#virtualNodes);
+    this.#zones = members.zones;
+    this.#ends = move == null ? current.ends : mergedEnds(current.ends, next.ends);
     const arcs = new Map<string, Arc>();
     this.#arcs = Array.from(this.#ends, (end) => {
-      const [before, after] = [homesAt(circle, end), homesAt(next, end)];
+      const [before, after] = [replicasAt(current, end), replicasAt(next, end)];
       const name = `${before.join(' ')}>${after.join(' ')}`;
       const arc = arcs.get(name) ?? this.#arcOf(before, after, isSettling);
       arcs.set(name, arc);
@@ -91,6 +105,7 @@ export class Ring {
     this.#distinctArcs = [...arcs.values(), this.#membershipArc];
     this.#homeSets = [...new Set([this.#membershipArc, ...arcs.values()].map(({ homes }) => homes))];
     this.#nodes = namesOf(members.nodes);
+    this.#replicas = Math.min(members.replicas, this.#nodes.length);
     this.#members = namesOf([...members.nodes, ...(move?.to.nodes ?? [])]);
   }
 
@@ -116,7 +131,12 @@ export class Ring {
 
   /** The replication factor, capped at the node count. */
   get replicas(): number {
-    return this.#circle.replicas;
+    return this.#replicas;
+  }
+
+  /** The zones of the current nodes. Undefined in a cluster without zones. */
+  get zones(): Zones | undefined {
+    return this.#zones;
   }
 
   /** Returns false for unknown nodes and for the placeholders of leaving or lost replicas. */
@@ -130,7 +150,7 @@ export class Ring {
 
   arcOf(key: string): Arc {
     if (key === MEMBERSHIP_KEY) return this.#membershipArc;
-    return this.#arcs[placeOf(this.#ends, hashText(key))]!;
+    return this.#arcs[rangeIndexOf(this.#ends, hashText(key))]!;
   }
 
   /** The home replicas of a key in ring order; the first is its primary. The same array for every key of an arc. */
@@ -148,12 +168,12 @@ export class Ring {
    * of the key (Dynamo's sloppy quorum, 2007).
    */
   fallbacks(key: string, isReachable: (node: string) => boolean, count: number): string[] {
-    const { ends, owners } = this.#circle;
-    const start = placeOf(ends, hashText(key));
+    const { ends, replicas: owners } = this.#owners;
+    const start = rangeIndexOf(ends, hashText(key));
     const { homes, learners } = this.arcOf(key);
     const found = new Set<string>();
     for (let i = 0; i < owners.length && found.size < count; i += 1) {
-      const node = owners[(start + i) % owners.length]!;
+      const node = owners[(start + i) % owners.length]![0]!;
       if (!homes.includes(node) && !learners.includes(node) && isReachable(node)) found.add(node);
     }
     return [...found];
@@ -171,7 +191,7 @@ export class Ring {
 
   /** The distinct replica lists of client keys, which excludes that of the membership configuration. */
   get callersHomes(): readonly (readonly string[])[] {
-    return [...new Set(this.#arcs.map(({ homes }) => homes))];
+    return [...new Set(this.#distinctArcs.filter((arc) => arc !== this.#membershipArc).map(({ homes }) => homes))];
   }
 
   /** Whether `among` contains a majority of every replica set in which `node` is a voter or learner. */
@@ -188,17 +208,25 @@ export class Ring {
 
   /** Returns the fraction of the key space whose replica list matches the predicate. */
   shareWhere(isMeant: (homes: readonly string[]) => boolean): number {
-    const circle = 2 ** 32;
-    let places = 0;
-    for (const [at, { homes }] of this.#arcs.entries()) {
-      const before = at === 0 ? this.#ends.at(-1)! - circle : this.#ends[at - 1]!;
-      if (isMeant(homes)) places += this.#ends[at]! - before;
-    }
-    return places / circle;
+    return shareOfHashes({ ends: this.#ends, replicas: this.#arcs.map(({ homes }) => homes) }, isMeant);
   }
 
   primary(key: string): string {
     return this.homeReplicas(key)[0]!;
+  }
+
+  /** Returns a text that is equal for two rings if and only if `nameOf` gives every key the same name in both. */
+  signature(nameOf: (arc: Arc) => string): string {
+    const names = this.#arcs.map(nameOf);
+    const borders = names.flatMap((name, at) =>
+      name === (names[at + 1] ?? names[0]) ? [] : `${name}@${this.#ends[at]}`,
+    );
+    return borders.join() || (names[0] ?? '');
+  }
+
+  #rangesOf({ nodes, replicas, zones, placement }: Membership): HashRanges {
+    if (zones === undefined || placement === undefined) return virtualNodeRanges(nodes, replicas, this.#virtualNodes);
+    return withRotatingPrimaries(rangesOf(placement, nodes), zones);
   }
 
   #arcOf(before: readonly string[], after: readonly string[], isSettling: boolean): Arc {
@@ -269,53 +297,4 @@ function namesOf(nodes: readonly string[]): readonly string[] {
 
 function groupName(homes: readonly string[]): string {
   return homes.toSorted().join(' ');
-}
-
-/** The virtual nodes of one set of members. */
-interface Circle {
-  readonly replicas: number;
-  readonly ends: Uint32Array;
-  /** The physical node of each virtual node. */
-  readonly owners: readonly string[];
-}
-
-function circleOf({ nodes, replicas }: Membership, virtualNodes: number): Circle {
-  const names = namesOf(nodes);
-  const points = placePoints(names, virtualNodes);
-  return {
-    replicas: Math.min(replicas, names.length),
-    ends: Uint32Array.from(points, (point) => point.at),
-    owners: points.map((point) => point.node),
-  };
-}
-
-function homesAt({ replicas, ends, owners }: Circle, end: number): readonly string[] {
-  const start = placeOf(ends, end);
-  const homes: string[] = [];
-  for (let i = 0; homes.length < replicas; i += 1) {
-    const node = owners[(start + i) % owners.length]!;
-    if (!homes.includes(node)) homes.push(node);
-  }
-  return homes;
-}
-
-/** Returns the index of the first virtual node at or after hash `at`, wrapping around the ring. */
-function placeOf(ends: Uint32Array, at: number): number {
-  // Hashes are uniformly distributed, so interpolation lands close to the result.
-  let place = Math.floor((at / 2 ** 32) * ends.length);
-  while (place > 0 && ends[place - 1]! >= at) place -= 1;
-  while (place < ends.length && ends[place]! < at) place += 1;
-  return place === ends.length ? 0 : place;
-}
-
-interface Point {
-  readonly at: number;
-  readonly node: string;
-}
-
-function placePoints(nodes: readonly string[], virtualNodes: number): Point[] {
-  const points = nodes.flatMap((node) =>
-    Array.from({ length: virtualNodes }, (_, index) => ({ at: hashText(`${node}#${index}`), node })),
-  );
-  return points.sort((a, b) => a.at - b.at || (a.node < b.node ? -1 : 1));
 }

@@ -17,6 +17,8 @@ const FEATURE_VERSIONS = {
   rangeReads: 10,
   /** Batches of prepares and accepts are encoded as columns, and identical promises are sent once. */
   consensusColumns: 10,
+  /** Keys are placed by zone. An older node or SDK would look for them on the wrong nodes. */
+  zones: 10,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -12,6 +12,7 @@ import { wholeNumber } from '../../src/bin/arguments.js';
 import { messageOf } from '../../src/core/errors.js';
 import { buildRelease, CURRENT, Release, terminate } from './release.js';
 import { UpgradeLoad } from './upgrade-load.js';
+import { checkOldReleaseWithZones } from './zones-and-old-release.js';
 
 const IDS = ['n1', 'n2', 'n3'];
 const READY_TIMEOUT_MS = 120_000;
@@ -105,6 +106,7 @@ try {
   progress(existsSync(from) ? `using ${from}` : `installing and building ${from}`);
   const old = existsSync(from) ? new Release(from) : await buildRelease(from, scratch);
   const counts = await upgradeAndRollBack(old, join(scratch, 'data'), operations);
+  await checkOldReleaseWithZones(old, progress);
   const lines = Object.entries(counts).map(([name, count]) => `${String(count).padStart(8)} ${name}`);
   const summary = [`The upgrade from ${from} and the rollback passed.`, ...lines].join('\n');
   process.stdout.write(`${json ? JSON.stringify({ ok: true, from, counts }) : summary}\n`);

@@ -4,6 +4,7 @@ import { drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.j
 import { drawScanPlan } from './plan/draw-scan-plan.js';
 import { reportFailure, replay } from './checkers/report.js';
 import { runPlan } from './run-plan.js';
+import { drawZonePlan } from './plan/draw-zone-plan.js';
 
 const HELP = `Simulates a cluster under random faults, one run per seed, until an invariant is violated or a limit is reached.
 
@@ -16,6 +17,7 @@ Options:
   --members         add or remove nodes in every run; count a run's operations only if
                     the membership changed while its clients were running
   --scans           concentrate on scans: more keys, many deletes and synchronized clocks
+  --zones           adopt or change zones in every run, with zone outages
   --replay          run one seed and print its transcript, shrinking the run first if it fails
   --whole           with --replay, do not shrink the run
 
@@ -36,6 +38,7 @@ const { values } = parseArgs({
     scheduler: { type: 'string' },
     members: { type: 'boolean', default: false },
     scans: { type: 'boolean', default: false },
+    zones: { type: 'boolean', default: false },
     replay: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     whole: { type: 'boolean', default: false },
@@ -43,11 +46,13 @@ const { values } = parseArgs({
 });
 const first = number('seed', values.seed);
 const scheduler = schedulerOf(values.scheduler);
-const drawUsual = values.members ? drawMemberPlan : drawPlan;
+if (values.zones && values.scans) throw new Error('--zones cannot be combined with --scans');
+const drawUsual = values.zones ? drawZonePlan : values.members ? drawMemberPlan : drawPlan;
 const draw: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
 const flags = [
   ...(scheduler === undefined ? [] : ['--scheduler', scheduler]),
   ...(values.members ? ['--members'] : []),
+  ...(values.zones ? ['--zones'] : []),
   ...(values.scans ? ['--scans'] : []),
 ];
 const print = (line: string): void => {

@@ -122,7 +122,12 @@ export class RecordReader {
     const known = reached[0]?.report;
     if (known === undefined) return;
     this.addresses = known.nodes.map(({ address }) => address);
-    this.#ring = new Ring({ nodes: known.nodes.map(({ id }) => id), replicas: known.replicas });
+    this.#ring = new Ring({
+      ...known.members,
+      nodes: known.nodes.map(({ id }) => id),
+      replicas: known.replicas,
+      lost: [],
+    });
     this.#sources = new Map(
       reached
         .filter(({ report }) => report.ready)

@@ -2,7 +2,7 @@
 import type { ProcessId } from '../../core/register/ballot.js';
 import { describeMembership, sameMembership } from '../../core/members/membership.js';
 import type { Membership } from '../../core/ring.js';
-import type { SoftwareVersion } from '../../core/wire-version.js';
+import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
 import type { Epochs, Heartbeat, LinkReceiver, ReplyFrame, RequestFrame } from '../../ports/peers.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
@@ -12,6 +12,7 @@ import { decodeLinkRequest, encodeLinkHello, type LinkHello } from '../wire/link
 import { encodeReplyFrame, replyParts } from '../wire/link-replies.js';
 import { ServerProof, wrongSecretMessage } from './peer-auth.js';
 import { ServerStream } from './server-stream.js';
+import { usesZones } from '../../core/members/rebalance-plan.js';
 
 interface InboundLinksOptions {
   readonly cluster: string;
@@ -77,7 +78,7 @@ export class InboundLinks {
 
   #greet(hello: LinkHello, call: ServerStream, wireVersion: number): InboundLink | undefined {
     // Validate the caller's handshake only after this node has started, because until then it does not know its peers.
-    const problem = this.#receiver === undefined ? undefined : this.#problemWith(hello);
+    const problem = this.#receiver === undefined ? undefined : this.#problemWith(hello, wireVersion);
     const isTaken = problem === undefined && this.#receiver?.met(hello) === true;
     if (!isTaken || this.#receiver === undefined) {
       this.#refuse(
@@ -100,12 +101,12 @@ export class InboundLinks {
     call.refuse(refusal(code, `Link refused: ${reason}.`));
   }
 
-  #problemWith(hello: LinkHello): Problem | undefined {
-    const reason = this.#handshakeMismatch(hello);
+  #problemWith(hello: LinkHello, wireVersion: number): Problem | undefined {
+    const reason = this.#handshakeMismatch(hello, wireVersion);
     return reason === undefined ? undefined : { code: 'INVALID_ARGUMENT', reason };
   }
 
-  #handshakeMismatch(hello: LinkHello): string | undefined {
+  #handshakeMismatch(hello: LinkHello, wireVersion: number): string | undefined {
     const { cluster, process, isPeer, epochs } = this.options;
     const members = this.options.members();
     const from = hello.process.node;
@@ -113,7 +114,10 @@ export class InboundLinks {
       return `node ${process.node} belongs to cluster ${cluster}, but the caller belongs to ${hello.cluster}`;
     if (hello.to !== process.node)
       return `this is node ${process.node}, but the caller expected node ${hello.to} at this address`;
-    if (!isPeer(from) && sameMembership({ ...members, nodes: [...members.nodes, from] }, hello.members))
+    if (usesZones(members) && !supportsFeature('zones', wireVersion))
+      return `cluster ${cluster} has zones, which the release of node ${from} does not support: upgrade that node`;
+    const withCaller = { nodes: [...members.nodes, from], replicas: members.replicas, zones: hello.members.zones };
+    if (!isPeer(from) && sameMembership(withCaller, hello.members))
       return `node ${from} is not a member of cluster ${cluster} yet: add it with \`fulcrum add\` or \`fulcrum node --join\``;
     // Member lists must match only if both nodes have the same membership version (epoch). Otherwise the outdated node
     // adopts the newer list after connecting.

@@ -4,7 +4,7 @@
  */
 import { invalidArgument, type ErrorDetails } from '../../core/errors.js';
 import { isLargeReply, requestProblem, type Reply, type Request } from '../../core/request.js';
-import type { SoftwareVersion } from '../../core/wire-version.js';
+import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Identity } from '../../ports/access.js';
 import type { Caller, Kv } from '../../ports/kv.js';
@@ -15,7 +15,14 @@ import { CodecError } from '../wire/codec-error.js';
 import { agreedWireVersion, type FrameCall } from './frame-stream.js';
 import { refusal } from './grpc-errors.js';
 import { NO_LONGER_USER, type AuthGuard } from './auth-guard.js';
-import { decodeClientFrame, encodeEcho, encodeNodeHello, type ClientHello, type Echo } from '../wire/pipe-frames.js';
+import {
+  decodeClientFrame,
+  encodeEcho,
+  encodeNodeHello,
+  hasZones,
+  type ClientHello,
+  type Echo,
+} from '../wire/pipe-frames.js';
 import { ReplyQueue, type ReplyQueueDeps } from './reply-queue.js';
 import { ServerStream, type ServerStreamEvents } from './server-stream.js';
 
@@ -89,7 +96,7 @@ export class PipeServer {
       this.#sessions.set(name, session);
     }
     session.attach(call, hello.bulk);
-    call.send(encodeNodeHello(this.options.hello(), wireVersion));
+    session.sendHello(call);
     return session;
   }
 }
@@ -120,6 +127,11 @@ class ServedPipe {
   /** Set while the queued requests wait for a scheduled time slice. */
   #isWaiting = false;
   #isClosed = false;
+  /**
+   * Set if the client's SDK cannot read the placement table. Its requests are then refused one by one: if its stream
+   * were closed instead, it would assume an outage, and its watches would stay silent.
+   */
+  #isTooOld = false;
 
   constructor(options: PipeServerOptions, caller: Caller, wireVersion: number, forget: () => void) {
     this.#options = options;
@@ -150,7 +162,16 @@ class ServedPipe {
 
   /** Sends the client the current node and cluster information on whichever of its two streams is open. */
   announce(): void {
-    (this.#small ?? this.#bulk)?.call.send(encodeNodeHello(this.#options.hello(), this.#wireVersion));
+    const queue = this.#small ?? this.#bulk;
+    if (queue !== undefined) this.sendHello(queue.call);
+  }
+
+  sendHello(call: ServerStream): void {
+    const hello = this.#options.hello();
+    this.#isTooOld = hasZones(hello) && !supportsFeature('zones', this.#wireVersion);
+    if (this.#isTooOld)
+      this.#options.log.warn(call.remote, {}, 'A client needs a newer SDK, because the cluster has zones');
+    call.send(encodeNodeHello(hello, this.#wireVersion));
   }
 
   /** Resumes work after the client has read some replies. */
@@ -210,7 +231,7 @@ class ServedPipe {
   }
 
   #execute(id: number, request: Request): void {
-    const problem = requestProblem(request);
+    const problem = this.#isTooOld ? SDK_TOO_OLD : requestProblem(request);
     if (problem !== undefined) return this.#reply(id, { kind: 'error', error: invalidArgument(problem).toJSON() });
     if (request.timeoutMs <= 0) return this.#reply(id, { kind: 'error', error: TOO_LATE });
     const { kv } = this.#options;
@@ -241,6 +262,9 @@ class ServedPipe {
     this.#bulk?.call.pauseReading();
   }
 }
+
+const SDK_TOO_OLD =
+  'This cluster places keys by zone, which this SDK does not support. Nothing was done. Upgrade fulcrum-kv or fulcrum-client to 0.2.0 or later.';
 
 const TOO_LATE: ErrorDetails = {
   code: 'TIMEOUT',

@@ -32,6 +32,7 @@ import { FrameWriter } from './frame-writer.js';
 import { CLUSTER_NAME_BYTES_MAX, HELLO_NODES_MAX, readWireVersion } from './pipe-frames.js';
 import { peerMessages, readMessages, repairRequests, writeMessages } from './message-codec.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
+import { readZonedMembership, writeZonedMembership } from './membership-codec.js';
 
 const HELLO = 1;
 const HEARTBEAT = 2;
@@ -142,11 +143,14 @@ function writeLinkHello(to: FrameWriter, hello: LinkHello): void {
   to.text(hello.log.log);
   to.number(hello.log.position);
   if (supportsFeature('release', wireVersion)) to.text(release);
+  // An older node rejects the extra field, which keeps it out of a cluster with zones.
+  const { nodes, replicas, zones } = hello.members;
+  if (zones !== undefined) writeZonedMembership(to, { nodes, replicas, zones });
 }
 
 export function readLinkHello(reader: FrameReader): LinkHello {
   const wireVersion = readWireVersion(reader);
-  return {
+  const hello = {
     cluster: reader.text(CLUSTER_NAME_BYTES_MAX),
     process: readProcess(reader),
     epochs: readEpochs(reader),
@@ -157,6 +161,7 @@ export function readLinkHello(reader: FrameReader): LinkHello {
     log: { log: readIncarnationText(reader), position: reader.uint(Number.MAX_SAFE_INTEGER) },
     edition: { wireVersion, release: supportsFeature('release', wireVersion) ? reader.text(RELEASE_BYTES_MAX) : '' },
   };
+  return reader.isAtEnd ? hello : { ...hello, members: readZonedMembership(reader) };
 }
 
 function writeMembership(to: FrameWriter, { nodes, replicas }: Membership): void {

@@ -5,12 +5,8 @@ import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples
 import { DEPTH, LEAVES } from '../../core/repair/merkle-tree.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import { KEY_BYTES_MAX, LIST_BATCH_MAX } from '../../core/defaults.js';
-import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js';
-import type { Membership } from '../../core/ring.js';
-import type { VoterId, MembershipConfig } from '../../core/members/membership-config.js';
 import { POLICIES, type PolicyState } from '../../core/policy.js';
 import type { BackgroundMessage, RepairReply } from '../../core/repair/repair-message.js';
-import type { Move } from '../../core/ring.js';
 import type { PeerMessage, PeerReply } from '../../core/register/peer-message.js';
 import type { Precedent } from '../../core/register/register.js';
 import { CodecError } from './codec-error.js';
@@ -37,14 +33,13 @@ import {
 } from './field-codecs.js';
 import { checkField, createdField, markField, rangeField, rowsField } from './range-codec.js';
 import { stateField as state } from './state-codec.js';
+import { configField as seats, voterField as seat } from './membership-codec.js';
 
 const REASON_CHARACTERS_MAX = 1_024;
 const GROUPS_MAX = 10_000;
 const NODES_MAX = 1_024;
 const KEYS_MAX = 100_000;
 const REPLICAS_MAX = 64;
-/** Fits a 253-character host name and a port. */
-const ADDRESS_LENGTH_MAX = 260;
 
 /**
  * The codec for the name of a replica set. The length limit fits the node names from both before and after a rebalance.
@@ -124,36 +119,7 @@ const timedWrite = group<TimedWrite>({
   ),
 });
 
-const seat = group<VoterId>({ node: text(NODE_NAME_LENGTH_MAX), log: incarnationField });
-
 const nodeName = text(NODE_NAME_LENGTH_MAX);
-
-/** A map keyed by node name. It is sent as pairs because a node name may not be a safe object key. */
-function perNode<T>(field: Field<T>): Field<Readonly<{ [node: string]: T }>> {
-  const pairs = list(group<{ node: string; of: T }>({ node: nodeName, of: field }), NODES_MAX);
-  return {
-    pack: (byNode) => pairs.pack(Object.entries(byNode).map(([node, of]) => ({ node, of }))),
-    unpack: (raw) => Object.fromEntries(pairs.unpack(raw).map(({ node, of }) => [node, of])),
-  };
-}
-
-const membership = group<Membership>({ nodes: list(nodeName, NODES_MAX), replicas: uint(REPLICAS_MAX) });
-const address = text(ADDRESS_LENGTH_MAX);
-const memberAddress = group<MemberAddress>({ address, clients: address, http: address });
-const layout = group<Layout>({
-  nodes: list(nodeName, NODES_MAX),
-  replicas: uint(REPLICAS_MAX),
-  addresses: perNode(memberAddress),
-  goal: optional(membership),
-  move: optional(group<Move>({ to: membership, isSettling: flag })),
-});
-
-const seats = group<MembershipConfig>({
-  epoch: uint(0xffff_ffff),
-  learner: optional(seat),
-  logs: perNode(incarnationField),
-  layout: optional(layout),
-});
 
 const stand = group<PolicyState>({ epoch: uint(0xffff_ffff), policy: word(POLICIES), settled: flag });
 

@@ -16,6 +16,7 @@ import { readNumbers, writeNumbers } from './columns/number-column.js';
 import { readWord, writeWord } from './columns/reply-fields.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
+import { readZonedMembership, writeZonedMembership } from './membership-codec.js';
 
 const HELLO = 1;
 const BATCH = 2;
@@ -98,7 +99,8 @@ export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
   writeMove(hello.move);
   writer.number(hello.membersEpoch);
   writer.number(hello.clock);
-  if (hello.lost?.length && supportsFeature('acceptedLoss', wireVersion)) writeNodeNames(hello.lost);
+  if (hasZones(hello) && supportsFeature('zones', wireVersion)) writeZones(hello);
+  else if (hello.lost?.length && supportsFeature('acceptedLoss', wireVersion)) writeNodeNames(hello.lost);
   return writer.finish();
 }
 
@@ -168,7 +170,23 @@ function readNodeHello(reader: FrameReader): Hello {
   for (let i = 0; i < count; i += 2) nodes.push({ id: readNodeName(reader), address: reader.text(ADDRESS_BYTES_MAX) });
   const members = { replicas, nodes, move: readMove(reader), membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER) };
   const hello = { cluster, process, policy, policyEpoch, ...members, clock: reader.uint(BALLOT_TIME_MAX), wireVersion };
-  return reader.isAtEnd ? hello : { ...hello, lost: readNodeNames(reader) };
+  if (reader.isAtEnd) return hello;
+  const lost = readNodeNames(reader);
+  if (reader.isAtEnd) return { ...hello, lost };
+  const { zones, placement } = readZonedMembership(reader);
+  return { ...hello, lost, zones, placement, move: hello.move && { ...hello.move, to: readZonedMembership(reader) } };
+}
+
+/** Whether a client needs a placement table to find the replicas of a key, now or after the current step. */
+export function hasZones({ zones, move }: Hello): boolean {
+  return (zones ?? move?.to.zones) !== undefined;
+}
+
+function writeZones({ nodes, replicas, zones, placement, move, lost = [] }: Hello): void {
+  // The optional list of lost nodes precedes the zones, so it is written even if it is empty.
+  writeNodeNames(lost);
+  writeZonedMembership(writer, { nodes: nodes.map(({ id }) => id), replicas, zones, placement });
+  if (move !== null) writeZonedMembership(writer, move.to);
 }
 
 function writeMove(move: Move | null): void {

@@ -1,13 +1,12 @@
 /** Previews which data `fulcrum members --accept-loss` would give up if the unavailable nodes were declared lost. */
 import { lossOf } from '../../core/members/data-loss-estimate.js';
-import type { Members } from '../../index.js';
+import type { Members, Membership } from '../../index.js';
 import type { Output } from '../terminal/output.js';
 
 /** Prints which data would be lost by continuing without the unavailable nodes. Does not change the cluster. */
-export function printLossPreview(members: Members, output: Output): void {
-  const ids = members.nodes.map(({ id }) => id);
+export function printLossPreview(members: Members, placed: Membership, output: Output): void {
   const { lost, left, isProved } = lostAndSurviving(members);
-  const loss = lossOf({ nodes: ids, replicas: members.replicas }, lost);
+  const loss = lossOf(placed, lost);
   const known = { accepted: false, lost, left, keysWithoutMajority: loss.still, keysWithoutCopy: loss.gone };
   if (isProved && loss.still === 0)
     return output.result(known, 'Every key has a majority of its replicas: there is no loss to accept.');

@@ -14,6 +14,8 @@ import { parseTopology, type NodeTopology, type Topology } from '../../core/clus
 import { invalidArgument, messageOf, retryableRefusal, type FulcrumError } from '../../core/errors.js';
 import type { MemberReport } from '../../ports/admin.js';
 import { connectAdmin } from '../../index.js';
+import { newNodeZoneProblem } from '../../core/members/requested-membership.js';
+import { zoneOf, type Zones } from '../../core/placement/zones.js';
 
 interface JoinOptions {
   /** Address of any existing node. */
@@ -21,6 +23,7 @@ interface JoinOptions {
   readonly id: string;
   /** Host at which peers reach the new node. Default: the local address of a connection to the existing node. */
   readonly host?: string | undefined;
+  readonly zone?: string | undefined;
   readonly file: string;
 }
 
@@ -28,7 +31,7 @@ interface JoinOptions {
  * Returns the cluster file from an earlier join, or writes a new one. Throws INVALID_ARGUMENT if neither the cluster
  * secret nor certificates have been copied to this machine.
  */
-export async function clusterFileForJoin({ at, id, host, file }: JoinOptions): Promise<ClusterFile> {
+export async function clusterFileForJoin({ at, id, host, zone, file }: JoinOptions): Promise<ClusterFile> {
   const path = resolve(file);
   const before = await readClusterFile(path);
   if (before?.topology.nodes.some((node) => node.id === id) === true) return before;
@@ -39,9 +42,12 @@ export async function clusterFileForJoin({ at, id, host, file }: JoinOptions): P
   const admin = await connectAdmin({ nodes: [formatAddress(at)], ...(await clientCredentials(draft)) });
   try {
     const { cluster: name, policy, replicas, members } = latestReport(await admin.status())!;
-    const others = othersIn(members);
+    const zones = (members.goal ?? members).zones && { ...members.zones, ...members.goal?.zones };
+    const problem = newNodeZoneProblem(zones, id, zone);
+    if (problem !== undefined) throw invalidArgument(`The node cannot join: ${problem}. Nothing was started.`);
+    const others = othersIn(members, zones);
     const node = await newNode(id, host ?? (await addressTowards(at)), others);
-    const joined = parseTopology({ name, policy, replicas, tls, nodes: [...others, node] });
+    const joined = parseTopology({ name, policy, replicas, tls, nodes: [...others, { ...node, zone }] });
     return await writeClusterFile(path, before === undefined ? joined : withSettingsOf(before, joined));
   } finally {
     admin.close();
@@ -58,14 +64,15 @@ export function withSettingsOf({ file, topology: before }: ClusterFile, joined: 
   const nodes = joined.nodes.map((node) => {
     const known = before.nodes.find(({ id }) => id === node.id);
     const dial = known?.dial && Object.fromEntries(Object.entries(known.dial).filter(isMember));
-    return { ...known, ...node, dial, folder: known?.folder ?? node.folder };
+    return { ...known, ...node, zone: node.zone, dial, folder: known?.folder ?? node.folder };
   });
   return parseTopology({ ...before, ...joined, nodes });
 }
 
-function othersIn({ addresses }: MemberReport): NodeTopology[] {
+function othersIn({ addresses }: MemberReport, zones: Zones | undefined): NodeTopology[] {
   return Object.entries(addresses).map(([id, { address, clients, http }]) => ({
     id,
+    zone: zoneOf(zones, id),
     address,
     ...(clients === address ? {} : { advertise: clients }),
     http,

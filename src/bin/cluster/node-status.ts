@@ -30,6 +30,7 @@ export interface ProcessStatus {
   /** The node's consistency policy and the progress of any change to it. Absent if the node does not respond. */
   readonly policy?: NodeReadiness['stand'] | undefined;
   readonly repair?: NodeReadiness['repair'] | undefined;
+  readonly zones?: NodeReadiness['zones'];
 }
 
 export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Promise<ProcessStatus> {
@@ -56,6 +57,20 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
       reason: readiness.reason,
       peers: [],
     };
-  const { ready, reason, phase, joining, peers, stand: policy, repair } = readiness;
-  return { id, address, http, pid: readiness.pid, state: 'up', ready, phase, joining, reason, peers, policy, repair };
+  const { ready, reason, phase, joining, peers, stand: policy, repair, zones } = readiness;
+  return {
+    id,
+    address,
+    http,
+    pid: readiness.pid,
+    state: 'up',
+    ready,
+    phase,
+    joining,
+    reason,
+    peers,
+    policy,
+    repair,
+    zones,
+  };
 }

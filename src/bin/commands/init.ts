@@ -8,28 +8,38 @@ import { CLUSTER_FILE, writeClusterFile, type ClusterFile } from '../../adapters
 import { CERTIFICATE_FILES } from '../../adapters/cluster-file/certificate-files.js';
 import { SECRET_FILE } from '../../adapters/cluster-file/cluster-secret.js';
 import { formatAddress, parseAddress, type HostPort } from '../../core/cluster-file/address.js';
-import { parseTopology, type Topology } from '../../core/cluster-file/topology.js';
+import { parseTopology, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
 import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { Policy } from '../../core/policy.js';
 import { addJson, parsePolicy, wholeNumber } from '../arguments.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
+import { checkZones, zoneAt } from '../../../cluster/planned-zones.js';
 
 interface InitOptions {
   readonly file: string;
   readonly name?: string | undefined;
   readonly policy?: Policy | undefined;
+  readonly zones?: string | undefined;
   readonly replicas?: number | undefined;
 }
 
 export function setup(command: Command): void {
-  addJson(command.argument('<hosts...>', 'a host or host:port for each node'))
+  addJson(command.argument('<hosts...>', 'a host or host:port for each node, optionally followed by =ZONE'))
     .option('--file <file>', 'cluster file to write', 'cluster.json')
     .option('--name <name>', 'cluster name (default: "cluster-" and a random suffix)')
     .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, NODES_MAX))
+    .option('--zones <names>', 'comma-separated zones, assigned to the hosts in turn')
     .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
-    .addHelpText('after', example('init db1 db2 db3', 'init 10.0.0.1:7401 10.0.0.2:7401 10.0.0.3:7401 --name shop'))
+    .addHelpText(
+      'after',
+      example(
+        'init db1 db2 db3',
+        'init db1=eu db2=us db3=ap',
+        'init 10.0.0.1:7401 10.0.0.2:7401 10.0.0.3:7401 --name shop',
+      ),
+    )
     .action(perform(init));
 }
 
@@ -53,11 +63,15 @@ async function init(hosts: readonly string[], options: InitOptions, output: Outp
 
 function topologyOf(hosts: readonly string[], options: InitOptions, $schema: string | undefined): Topology {
   const { name = `cluster-${randomBytes(3).toString('hex')}`, policy, replicas } = options;
-  const nodes: { id: string; address: string; http: string; listen: string | undefined }[] = [];
-  for (const text of hosts) {
+  const zones = options.zones?.split(',').map((zone) => zone.trim());
+  if (zones !== undefined) checkZones([...new Set(zones)], hosts.length);
+  const nodes: Omit<NodeTopology, 'folder'>[] = [];
+  for (const argument of hosts) {
+    const [text = '', zone = zoneAt(zones, nodes.length)] = argument.split(/=(.*)/s);
     const { host, port } = addressOf(text, (free) => nodes.every(({ address }) => address !== free));
     nodes.push({
       id: `n${nodes.length + 1}`,
+      zone,
       address: formatAddress({ host, port }),
       http: formatAddress({ host, port: httpPortOf(port) }),
       listen: listenAt(host),

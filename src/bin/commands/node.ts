@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { requireNodePlatform } from '../../adapters/system/platform.js';
 import { parseAddress, type HostPort } from '../../core/cluster-file/address.js';
-import { memberAddress, nodeNamed } from '../../core/cluster-file/topology.js';
+import { additionOf, nodeNamed } from '../../core/cluster-file/topology.js';
 import { addJson } from '../arguments.js';
 import { clusterFileForJoin } from '../cluster/join-cluster-file.js';
 import { changeMembers } from '../cluster/member-change.js';
@@ -10,6 +10,7 @@ import { runNode } from '../node-process/run-node.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { memberTable } from './members/members.js';
+import { invalidArgument } from '../../core/errors.js';
 
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
@@ -23,6 +24,7 @@ interface NodeOptions {
   readonly config: string;
   readonly join?: HostPort | undefined;
   readonly host?: string | undefined;
+  readonly zone?: string | undefined;
   readonly id: string;
   readonly insecure?: boolean;
   readonly logLevel: (typeof LOG_LEVELS)[number];
@@ -34,6 +36,7 @@ export function setup(command: Command): void {
     .option('--config <file>', 'cluster file; use the same one on every machine', 'cluster.json')
     .option('--join <host:port>', 'join a running cluster through the node at this address', parseHostPort)
     .option('--host <host>', 'with --join: the host at which peers reach this node (default: detected)')
+    .option('--zone <zone>', 'with --join: the zone of this node, required if the cluster has zones')
     .addOption(new Option('--log-level <level>', 'minimum level to log').choices(LOG_LEVELS).default('info'))
     .option(
       '--insecure',
@@ -46,8 +49,10 @@ export function setup(command: Command): void {
 
 async function node(options: NodeOptions, output: Output): Promise<void> {
   requireNodePlatform();
-  const { config: configFile, join: at, host, id, logLevel, insecure } = options;
-  if (at !== undefined) await clusterFileForJoin({ at, host, id, file: configFile });
+  const { config: configFile, join: at, host, zone, id, logLevel, insecure } = options;
+  if (at === undefined && zone !== undefined)
+    throw invalidArgument('--zone applies only with --join. Nothing was started. Set "zone" in the cluster file.');
+  if (at !== undefined) await clusterFileForJoin({ at, host, zone, id, file: configFile });
   const running = await runNode({ configFile, id, logLevel, insecure });
   output.event({ node: running.id, pid: process.pid, address: running.address, http: running.http });
   if (at !== undefined) await join(configFile, id, output);
@@ -57,8 +62,8 @@ async function node(options: NodeOptions, output: Output): Promise<void> {
 /** Adds the node to the membership and waits for rebalancing. Safe to repeat, for example after a crash. */
 async function join(configFile: string, id: string, output: Output): Promise<void> {
   const { topology } = (await readClusterFile(configFile))!;
-  const at = memberAddress(nodeNamed(topology, id));
-  const members = await changeMembers(`join as ${id}`, { kind: 'add', node: id, at }, { cluster: configFile });
+  const change = additionOf(nodeNamed(topology, id));
+  const members = await changeMembers(`join as ${id}`, change, { cluster: configFile });
   output.event({ node: id, ...members }, `${id} joined the cluster`, ...memberTable(members, output));
 }
 

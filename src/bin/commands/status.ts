@@ -8,6 +8,8 @@ import { example, perform } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output, Style } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
+import { zoneLines } from '../terminal/zone-lines.js';
+import type { NodeTopology } from '../../core/cluster-file/topology.js';
 
 const EXIT_CODES_OF_STATUS = `
 This command overrides the general exit codes:
@@ -25,15 +27,34 @@ export function setup(command: Command): void {
 async function status(options: ClusterOptions, output: Output): Promise<ExitCode> {
   const cluster = await locateCluster(options);
   const { name, replicas } = cluster.topology;
-  const nodes = await Promise.all(cluster.topology.nodes.map((node) => nodeStatus(cluster, node)));
+  const reports = await Promise.all(cluster.topology.nodes.map((node) => nodeStatus(cluster, node)));
+  const { zones, state: reporterState } = bestConnected(reports);
+  const zoneOf = (id: string): string | undefined => zones?.find((zone) => zone.nodes.includes(id))?.zone;
+  const nodes = reports.map(({ zones: _zones, ...node }) => ({ ...node, zone: zoneOf(node.id) }));
+  const survivesZoneLoss = zones?.every(({ survivesLoss }) => survivesLoss);
   const stand = latestPolicyStatus(nodes.map(({ policy }) => policy));
   const { policy, epoch, settled } = stand ?? { policy: cluster.topology.policy, epoch: null, settled: null };
   const claim = settled === false ? output.style.warning(' (change in progress: see fulcrum policy)') : '';
   output.result(
-    { name, policy, policyEpoch: epoch, policySettled: settled, replicas, file: cluster.file, nodes },
+    {
+      name,
+      policy,
+      policyEpoch: epoch,
+      policySettled: settled,
+      replicas,
+      file: cluster.file,
+      nodes,
+      zones,
+      survivesZoneLoss,
+    },
     `${output.style.bold(name)}  ${policy}${claim}, ${replicas} replicas of each key`,
     table(nodes, output.style),
+    ...zoneLines(zones, output.style),
   );
+  const isPending = ({ id, zone }: NodeTopology): boolean =>
+    zone !== undefined && (zones === undefined || zone !== (zoneOf(id) ?? zone));
+  if (reporterState === 'up' && cluster.topology.nodes.some(isPending))
+    output.warning('The zones in the cluster file are not in effect. Apply them with: npx fulcrum zones --apply');
   for (const warning of expiryWarnings(await expiries(cluster), Date.now())) output.warning(warning);
   for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);
   const ready = nodes.filter((node) => node.ready).length;
@@ -42,9 +63,18 @@ async function status(options: ClusterOptions, output: Output): Promise<ExitCode
   return ready === nodes.length ? EXIT.done : ready === 0 ? EXIT.failed : EXIT.notFound;
 }
 
-function table(nodes: readonly ProcessStatus[], style: Style): string {
+/** Returns the node that reaches the most peers. In a partition, its view is that of the larger side. */
+function bestConnected(nodes: readonly ProcessStatus[]): ProcessStatus {
+  const reach = ({ state, peers }: ProcessStatus): number =>
+    state === 'up' ? peers.filter(({ reachable }) => reachable).length : -1;
+  return nodes.reduce((best, node) => (reach(node) > reach(best) ? node : best));
+}
+
+function table(nodes: readonly (ProcessStatus & Pick<NodeTopology, 'zone'>)[], style: Style): string {
+  const hasZones = nodes.some(({ zone }) => zone !== undefined);
   const rows = nodes.map((node) => [
     node.id,
+    ...(hasZones ? [node.zone ?? '-'] : []),
     colour(node, style),
     node.address,
     node.http,
@@ -55,8 +85,8 @@ function table(nodes: readonly ProcessStatus[], style: Style): string {
     hintsOf(node),
     String(node.repair?.conflicts ?? '-'),
   ]);
-  const head = ['node', 'state', 'gRPC', 'HTTP', 'pid', 'reaches', 'policy', 'repair', 'hints', 'conflicts'];
-  return textTable(head, rows, style);
+  const head = ['state', 'gRPC', 'HTTP', 'pid', 'reaches', 'policy', 'repair', 'hints', 'conflicts'];
+  return textTable(['node', ...(hasZones ? ['zone'] : []), ...head], rows, style);
 }
 
 function colour(node: ProcessStatus, style: Style): string {

@@ -1,5 +1,5 @@
 /** Derives a node's view of the membership from its stored metadata and the cluster file. */
-import { memberAddress, type Topology } from '../../core/cluster-file/topology.js';
+import { memberAddress, zonesIn, type Topology } from '../../core/cluster-file/topology.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import type { Layout } from '../../core/members/rebalance-plan.js';
 import type { Node } from '../../node/node.js';
@@ -7,6 +7,12 @@ import type { NodeOptions } from '../../node/node-options.js';
 import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 import type { Hello } from '../../ports/pipe.js';
 import { unknownMember } from '../cluster/start-failure.js';
+import {
+  INITIAL_MEMBERSHIP_CONFIG,
+  initialConfigOf,
+  type MembershipConfig,
+} from '../../core/members/membership-config.js';
+import type { Store } from '../../ports/store.js';
 
 export type Cluster = NodeOptions['cluster'];
 
@@ -28,6 +34,38 @@ export function clusterOf(
   return { name, policy, nodes, replicas, addresses };
 }
 
+/** Returns the membership configuration of a new cluster with this cluster file. */
+export function configOfFile({ nodes, replicas }: Topology): MembershipConfig {
+  const ids = nodes.map(({ id }) => id);
+  return initialConfigOf({ nodes: ids, replicas, zones: zonesIn({ nodes }), addresses: addressesIn(nodes) });
+}
+
+/**
+ * Returns the membership configuration to start with. The cluster file's zones apply only to an empty node, because
+ * existing keys were placed without them (docs/protocol.md rule 23a).
+ */
+export async function startingConfig(
+  topology: Topology,
+  { seats }: PersistentMetadata,
+  store: Store,
+): Promise<MembershipConfig> {
+  const isStored = seats !== INITIAL_MEMBERSHIP_CONFIG;
+  if (isStored || zonesIn(topology) === undefined) return withListedAddresses(seats, topology);
+  // Store format 2 has records but no membership configuration.
+  const isEmpty = await new Promise<boolean>((resolve, reject) => {
+    store.scan('', 1, (error, page) => (error === null ? resolve(page.entries.length === 0) : reject(error)));
+  });
+  return isEmpty ? configOfFile(topology) : seats;
+}
+
+/** Replaces stored addresses with the cluster file's, because a joining node writes its own file from them. */
+function withListedAddresses(config: MembershipConfig, { nodes }: Topology): MembershipConfig {
+  const { layout } = config;
+  if (layout === null) return config;
+  const listed = addressesIn(nodes.filter(({ id }) => layout.nodes.includes(id)));
+  return { ...config, layout: { ...layout, addresses: { ...layout.addresses, ...listed } } };
+}
+
 /** Returns the address that this node dials for each peer, applying its `dial` overrides. */
 export function dialledBy(self: string, topology: Topology): { readonly [node: string]: string } {
   const addresses = topology.nodes.map(({ id, address }) => [id, address] as const);
@@ -40,7 +78,7 @@ function addressesIn(nodes: Topology['nodes']): Layout['addresses'] {
 
 /** Builds the handshake message for clients: the members, their addresses and the policy. */
 export function helloOf({ layout, lost, epochs, stand, now }: Node, self: ProcessId, topology: Topology): Hello {
-  const { nodes, replicas, addresses, move } = layout;
+  const { nodes, replicas, addresses, move, zones, placement } = layout;
   const own = addressesIn(topology.nodes);
   return {
     cluster: topology.name,
@@ -50,6 +88,8 @@ export function helloOf({ layout, lost, epochs, stand, now }: Node, self: Proces
     clock: now(),
     nodes: nodes.map((id) => ({ id, address: (own[id] ?? addresses[id]!).clients })),
     replicas: Math.min(replicas, nodes.length),
+    zones,
+    placement,
     move,
     lost: lost(),
     membersEpoch: epochs.config,

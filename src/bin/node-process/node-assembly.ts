@@ -41,11 +41,11 @@ import type { LoggedStore, Store } from '../../ports/store.js';
 import type { Tls } from '../../ports/tls.js';
 import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
-import { localNodeVersion } from './node-version.js';
+import { checkWireVersionFor, localNodeVersion } from './node-version.js';
 import { openNodeStore, readNodeMetadata, type NodeStoreOptions } from './node-store.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
-import { clusterOf, dialledBy, helloOf, type Cluster } from './initial-membership.js';
+import { clusterOf, dialledBy, helloOf, startingConfig, type Cluster } from './initial-membership.js';
 import { listening, opened } from '../cluster/start-failure.js';
 
 interface AssemblyOptions {
@@ -148,6 +148,7 @@ export class NodeAssembly {
     const store = await this.#openStore();
     this.#startup.reached({ step: 'opening the gRPC port' });
     const memory = await opened(this.#loadMetadata(store));
+    checkWireVersionFor(memory.seats.layout);
     const cluster = clusterOf(topology, memory, folder);
     const links: GrpcLinks = this.#links(() => node);
     this.#refusals = () => links.refusals;
@@ -221,8 +222,13 @@ export class NodeAssembly {
 
   /** Loads the node's persistent metadata, flagging possible data loss if the store was corrupt. */
   async #loadMetadata(store: Store): Promise<PersistentMetadata> {
-    const memory = await readNodeMetadata(store, this.#options.topology.policy);
-    return { ...memory, doubt: memory.doubt ?? this.#doubt };
+    const { self, topology, log } = this.#options;
+    const memory = await readNodeMetadata(store, topology.policy);
+    const seats = await startingConfig(topology, memory, store);
+    const { zone } = nodeNamed(topology, self.node);
+    if (zone !== undefined && zone !== (seats.layout?.goal ?? seats.layout)?.zones?.[self.node])
+      log.warn({ zone }, 'The zone in the cluster file is not in effect; apply it with "fulcrum zones --apply"');
+    return { ...memory, seats, doubt: memory.doubt ?? this.#doubt };
   }
 
   #links(node: () => Node): GrpcLinks {

@@ -1,7 +1,8 @@
 import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
-import { WIRE_VERSION_MAX, WIRE_VERSION_MIN, type SoftwareVersion } from '../../core/wire-version.js';
+import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN, type SoftwareVersion } from '../../core/wire-version.js';
 import { StartFailure } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
+import { usesZones, type Layout } from '../../core/members/rebalance-plan.js';
 
 /**
  * Returns this node's release and highest wire version. FULCRUM_WIRE_VERSION caps the wire version during a rolling
@@ -13,5 +14,13 @@ export function localNodeVersion(held = process.env['FULCRUM_WIRE_VERSION']): So
   if (Number.isInteger(wireVersion) && wireVersion >= WIRE_VERSION_MIN && wireVersion <= WIRE_VERSION_MAX)
     return { release: packageVersion(), wireVersion };
   const message = `FULCRUM_WIRE_VERSION must be ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX} in this release, not ${held}. Nothing was started.`;
+  throw new StartFailure(NODE_EXIT.badConfiguration, 'INVALID_ARGUMENT', undefined, message);
+}
+
+/** Throws a {@link StartFailure} if the cluster has zones and this node is held at a wire version without them. */
+export function checkWireVersionFor(layout: Layout | null): void {
+  const { wireVersion } = localNodeVersion();
+  if (!usesZones(layout) || supportsFeature('zones', wireVersion)) return;
+  const message = `The cluster has zones, which wire version ${wireVersion} lacks. Nothing was started. Unset FULCRUM_WIRE_VERSION.`;
   throw new StartFailure(NODE_EXIT.badConfiguration, 'INVALID_ARGUMENT', undefined, message);
 }

@@ -61,6 +61,11 @@ export interface ClientOptions {
   readonly balance?: Balance | undefined;
   /** The names of nearby nodes. Reads prefer these nodes for the keys that they store. Default: none. */
   readonly preferNodes?: readonly string[] | undefined;
+  /**
+   * The zone in which this client runs. Reads go to the key's replica in that zone while it is healthy, so a read at ONE
+   * stays inside the zone. It has no effect while the cluster has no node in that zone. Default: none.
+   */
+  readonly zone?: string | undefined;
   /** Enables the in-process cache `client.nearCache`. Default: disabled. */
   readonly nearCache?: NearCacheOptions | undefined;
   /** A hook around every call, for tracers and meters such as OpenTelemetry's: see {@link CallHook}. None by default. */
@@ -224,6 +229,7 @@ export const CLIENT: OptionNames<ClientOptions> = {
   breaker: true,
   balance: true,
   preferNodes: true,
+  zone: true,
   nearCache: true,
   onCall: true,
   metrics: true,

@@ -114,10 +114,11 @@ function resilienceOf(options: ClientOptions): Resilience {
   };
 }
 
-function balancingOf({ balance = 'primary', preferNodes = [] }: ClientOptions): BalancerOptions {
+function balancingOf({ balance = 'primary', preferNodes = [], zone }: ClientOptions): BalancerOptions {
   if (!BALANCES.includes(balance)) refuse(`balance must be one of ${BALANCES.join(', ')}, not ${balance as string}`);
   if (!isNames(preferNodes)) refuse('preferNodes must be an array of node names');
-  return { balance, preferNodes };
+  if (zone !== undefined && (typeof zone !== 'string' || zone === '')) refuse('zone must be the name of a zone');
+  return { balance, preferNodes, zone };
 }
 
 function hedgeOf(hedge: false | HedgeOption = {}): HedgeSettings {
@@ -135,7 +136,7 @@ function throttleOf(throttle: ThrottleOption): ThrottleSettings {
 
 type Resilience = Pick<
   Settings,
-  'attemptTimeoutMs' | 'balance' | 'preferNodes' | 'breaker' | 'retryBudget' | 'hedge' | 'throttle'
+  'attemptTimeoutMs' | 'balance' | 'preferNodes' | 'zone' | 'breaker' | 'retryBudget' | 'hedge' | 'throttle'
 >;
 
 const NEVER_OPEN = { callsMin: Number.MAX_SAFE_INTEGER };

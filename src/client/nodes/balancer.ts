@@ -8,6 +8,7 @@ import { SlowStart } from './slow-start.js';
 import type { Random } from '../../ports/random.js';
 import type { Attempt, Call } from '../call.js';
 import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../resilience/picker.js';
+import { nodesIn, type Zones } from '../../core/placement/zones.js';
 
 export const BALANCES = ['primary', 'leastLoaded', 'roundRobin'] as const;
 /**
@@ -25,6 +26,8 @@ export interface BalancerOptions {
   readonly balance: Balance;
   /** The names of the nodes that reads prefer. */
   readonly preferNodes: readonly string[];
+  /** The client's zone. Reads prefer its nodes, after those in `preferNodes`. */
+  readonly zone?: string | undefined;
   /** The node that embeds this client. It receives all calls at ONE for the keys that it stores. */
   readonly own?: string | undefined;
 }
@@ -38,6 +41,9 @@ export interface BalancerOptions {
 export class Balancer {
   readonly slowStart = new SlowStart();
   readonly #preferred: ReadonlySet<string>;
+  readonly #zone: string | undefined;
+  /** The nodes in the client's zone. */
+  #local: ReadonlySet<string> = new Set();
   readonly #spread: Picker | undefined;
   readonly #better: Picker;
   readonly #balance: Balance;
@@ -45,16 +51,22 @@ export class Balancer {
   readonly #own: string | undefined;
 
   constructor(
-    { balance, preferNodes, own }: BalancerOptions,
+    { balance, preferNodes, zone, own }: BalancerOptions,
     random: Random,
     private readonly linger: FrameBatcher,
   ) {
     this.#own = own;
+    this.#zone = zone;
     this.#preferred = new Set(preferNodes);
     this.#balance = balance;
     this.#better = new PowerOfTwo(random);
     if (balance === 'leastLoaded') this.#spread = this.#better;
     else if (balance === 'roundRobin') this.#spread = new RoundRobin();
+  }
+
+  /** Called whenever the cluster describes its nodes. */
+  setZones(zones: Zones = {}): void {
+    this.#local = new Set(nodesIn(this.#zone, Object.keys(zones), zones));
   }
 
   /**
@@ -80,9 +92,9 @@ export class Balancer {
 
   /** Returns a healthy replica that the call has not tried, if any. */
   pickHome(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-    if (!call.mutates && this.#preferred.size > 0) {
-      const near = homes.filter((pipe) => this.#preferred.has(pipe.name));
-      const picked = this.#pickOf(call, near, nowMs);
+    if (!call.mutates) {
+      const picked =
+        this.#pickAmong(this.#preferred, call, homes, nowMs) ?? this.#pickAmong(this.#local, call, homes, nowMs);
       if (picked !== undefined) return picked;
     }
     if (this.#own !== undefined && call.level === 'ONE') {
@@ -90,6 +102,17 @@ export class Balancer {
       if (own !== undefined && isFree(call, own, nowMs)) return own;
     }
     return this.#pickWarm(call, homes, nowMs) ?? this.#pickOf(call, homes, nowMs);
+  }
+
+  #pickAmong(
+    names: ReadonlySet<string>,
+    call: Call,
+    homes: readonly NodeChannel[],
+    nowMs: number,
+  ): NodeChannel | undefined {
+    if (names.size === 0) return undefined;
+    const named = homes.filter(({ name }) => names.has(name));
+    return this.#pickOf(call, named, nowMs);
   }
 
   /**

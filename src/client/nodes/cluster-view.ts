@@ -8,17 +8,28 @@ export interface ClusterView {
   readonly policy: Policy;
   /** The replication factor. */
   readonly replicas: number;
-  readonly nodes: readonly { readonly id: string; readonly address: string; readonly connected: boolean }[];
+  readonly nodes: readonly {
+    readonly id: string;
+    /** Absent in a cluster without zones. */
+    readonly zone?: string | undefined;
+    readonly address: string;
+    readonly connected: boolean;
+  }[];
 }
 
 /** Builds the view from a node's hello message. `pipeTo` returns the connection to a node, if there is one. */
 export function viewOf(
-  { cluster, policy, replicas, nodes }: Hello,
+  { cluster, policy, replicas, nodes, zones }: Hello,
   pipeTo: (id: string) => NodeChannel | undefined,
 ): ClusterView {
   const seen = nodes.map(({ id, address }) => {
     const pipe = pipeTo(id);
-    return { id, address: pipe?.address ?? address, connected: pipe?.open === true && !pipe.isSilent };
+    return {
+      id,
+      ...(zones && { zone: zones[id] }),
+      address: pipe?.address ?? address,
+      connected: pipe?.open === true && !pipe.isSilent,
+    };
   });
   return { name: cluster, policy, replicas, nodes: seen };
 }

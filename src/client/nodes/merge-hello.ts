@@ -6,10 +6,10 @@ import type { Hello } from '../../ports/pipe.js';
  */
 export function mergeHello(hello: Hello, known: Hello | undefined): Hello {
   if (known === undefined) return hello;
-  const { policy, policyEpoch, replicas, nodes, move, lost, membersEpoch } = known;
+  const { policy, policyEpoch, replicas, nodes, zones, placement, move, lost, membersEpoch } = known;
   return {
     ...hello,
     ...(hello.policyEpoch < policyEpoch && { policy, policyEpoch }),
-    ...(hello.membersEpoch < membersEpoch && { replicas, nodes, move, lost, membersEpoch }),
+    ...(hello.membersEpoch < membersEpoch && { replicas, nodes, zones, placement, move, lost, membersEpoch }),
   };
 }

@@ -252,7 +252,8 @@ export class NodePool implements NodeChannelOwner {
     const nodes = latest.nodes.map(({ id }) => id);
     const known = this.#hello?.nodes.map(({ id }) => id).join(' ');
     if (latest.membersEpoch !== this.#hello?.membersEpoch)
-      this.#ring = new Ring({ nodes, replicas: latest.replicas, move: latest.move, lost: latest.lost ?? [] });
+      this.#ring = new Ring({ ...latest, nodes, lost: latest.lost ?? [] });
+    this.#balancer.setZones(latest.zones);
     const hasChanged = this.#hello !== undefined && (this.#hello.policy !== latest.policy || known !== nodes.join(' '));
     this.#hello = latest;
     this.#homes.clear();

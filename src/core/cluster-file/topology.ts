@@ -2,13 +2,14 @@
 import type { ClientLimit } from '../limits/token-bucket.js';
 import { REPLICAS_DEFAULT } from '../defaults.js';
 import { FulcrumError, invalidArgument } from '../errors.js';
-import type { MemberAddress } from '../members/rebalance-plan.js';
+import type { LayoutChange, MemberAddress } from '../members/rebalance-plan.js';
 import { POLICY_DEFAULT, type Policy } from '../policy.js';
 import { parseAddress } from './address.js';
 import { JsonProblem, readJson, type JsonDocument } from './json-document.js';
 import { CLUSTER_SCHEMA } from './schema.js';
 import { nameOf, problemsIn, type Problem } from './schema-validator.js';
 import { withoutUnknownFields, withUnknownFields } from './unknown-fields.js';
+import type { Zones } from '../placement/zones.js';
 
 export interface NodeTopology {
   readonly id: string;
@@ -73,6 +74,17 @@ export function clientAddress({ address, advertise }: NodeTopology): string {
 /** Returns the node's peer, client and HTTP addresses. */
 export function memberAddress(node: NodeTopology): MemberAddress {
   return { address: node.address, clients: clientAddress(node), http: node.http };
+}
+
+/** Returns the membership change that adds this node. */
+export function additionOf(node: NodeTopology): LayoutChange {
+  return { kind: 'add', node: node.id, at: memberAddress(node), zone: node.zone };
+}
+
+/** Returns the zone of each node, or undefined if the file assigns no zones. */
+export function zonesIn({ nodes }: Pick<Topology, 'nodes'>): Zones | undefined {
+  const zones = nodes.flatMap(({ id, zone }) => (zone === undefined ? [] : [[id, zone] as const]));
+  return zones.length === 0 ? undefined : Object.fromEntries(zones);
 }
 
 /** Finds a node by id. Throws INVALID_ARGUMENT, listing the valid ids, if there is none. */
@@ -161,7 +173,10 @@ function* contradictionsIn({ replicas = 1, nodes }: RawTopology): Generator<Prob
   }
   const ids = new Set(nodes.map(({ id }) => id));
   const seen = new Map<string, string>();
+  const hasZones = nodes.some(({ zone }) => zone !== undefined);
   for (const [index, node] of nodes.entries()) {
+    if (hasZones && node.zone === undefined)
+      yield { path: ['nodes', index], text: `node ${node.id} has no "zone"; give every node a zone, or none` };
     for (const [field, claim] of uniqueFieldsOf(node)) {
       const path = ['nodes', index, field];
       const holder = seen.get(claim);

@@ -10,7 +10,7 @@ interface Loss {
 }
 
 export function lossOf(members: Membership, lost: readonly string[]): Loss {
-  const ring = new Ring(members);
+  const ring = new Ring({ ...members, move: null, lost: [] });
   const left = (homes: readonly string[]): number => homes.filter((home) => !lost.includes(home)).length;
   return {
     still: ring.shareWhere((homes) => left(homes) < majority(homes.length)),

@@ -11,6 +11,7 @@ import {
   type Layout,
   type LayoutChange,
 } from './rebalance-plan.js';
+import { withInitialPlacement } from './placement-steps.js';
 
 export interface VoterId {
   readonly node: string;
@@ -25,12 +26,22 @@ export interface MembershipConfig {
   readonly learner: VoterId | null;
   /** The current WAL id of each node whose original WAL was replaced. */
   readonly logs: Readonly<{ [node: string]: string }>;
-  /** Null until the first change to the nodes or the replication factor. */
+  /** In a cluster without zones, null until the first change to the nodes or the replication factor. */
   readonly layout: Layout | null;
 }
 
 /** The membership configuration of a new cluster. */
 export const INITIAL_MEMBERSHIP_CONFIG: MembershipConfig = { epoch: 1, learner: null, logs: {}, layout: null };
+
+/**
+ * Returns the configuration of a new cluster. Zones are stored in it from the start, so that a later edit of the
+ * cluster file cannot change where a node looks for keys (rule 23a).
+ */
+export function initialConfigOf(cluster: Omit<Layout, 'goal' | 'move'>): MembershipConfig {
+  if (cluster.zones === undefined) return INITIAL_MEMBERSHIP_CONFIG;
+  const layout = { ...withInitialPlacement(cluster), addresses: cluster.addresses, goal: null, move: null };
+  return { ...INITIAL_MEMBERSHIP_CONFIG, layout };
+}
 
 /** The placeholder WAL id of a node whose data was declared lost. */
 const LOST_WAL_ID = '0'.repeat(16);

@@ -1,21 +1,16 @@
 /**
- * Plans a rebalance for a join, a decommission or a new replication factor (docs/protocol.md rule 18). Each step
- * changes one replica per key. New replicas first copy data in bulk; then outgoing replicas stop voting while the new
- * ones catch up.
+ * Plans a rebalance for a join, a decommission, a new replication factor or new zones (docs/protocol.md rule 18). Each
+ * step changes one replica per key. New replicas first copy data in bulk; then outgoing replicas stop voting while the
+ * new ones catch up.
  */
-import { NODES_MAX, REPLICAS_DEFAULT, REPLICAS_MAX } from '../defaults.js';
 import { majority } from '../level.js';
 import { Ring, type Membership, type Move } from '../ring.js';
+import { firstPlacementStep, nextPlacementStep } from './placement-steps.js';
+import { sameZones } from '../placement/zones.js';
+import { sameMembership } from './membership.js';
+import { requestedMembership, type LayoutChange, type MemberAddress } from './requested-membership.js';
 
-/** A node's addresses, each as host:port. */
-export interface MemberAddress {
-  /** The gRPC address that peers use. */
-  readonly address: string;
-  /** The gRPC address that clients use. */
-  readonly clients: string;
-  /** The node's HTTP server. */
-  readonly http: string;
-}
+export type { LayoutChange, MemberAddress };
 
 export interface Layout extends Membership {
   /** The addresses of all nodes, including joining and leaving ones. */
@@ -25,11 +20,6 @@ export interface Layout extends Membership {
   readonly move: Move | null;
 }
 
-export type LayoutChange =
-  | { readonly kind: 'add'; readonly node: string; readonly at: MemberAddress }
-  | { readonly kind: 'remove'; readonly node: string }
-  | { readonly kind: 'replicas'; readonly replicas: number };
-
 /** Declares these nodes' data permanently lost, so that keys continue from the surviving replicas (rule 18i). */
 export interface AcceptedLoss {
   readonly kind: 'accept-loss';
@@ -38,6 +28,11 @@ export interface AcceptedLoss {
 
 export type MemberChange = LayoutChange | AcceptedLoss;
 
+/** Whether the cluster has zones or has been asked to adopt them. Older releases cannot use such a layout. */
+export function usesZones(layout: (Membership & Partial<Pick<Layout, 'goal'>>) | null): boolean {
+  return (layout?.zones ?? layout?.goal?.zones) !== undefined;
+}
+
 /**
  * Returns the layout with `change` applied to its target membership, or an error message. Idempotent.
  *
@@ -45,7 +40,7 @@ export type MemberChange = LayoutChange | AcceptedLoss;
  */
 export function withChange(layout: Layout, change: LayoutChange, lost: readonly string[] = []): Layout | string {
   const wanted = layout.goal ?? layout;
-  const goal = goalOf(wanted, change);
+  const goal = requestedMembership(wanted, change);
   if (typeof goal === 'string') return goal;
   const addresses = change.kind === 'add' ? { ...layout.addresses, [change.node]: change.at } : layout.addresses;
   if (isSame(goal, wanted)) return isSame(addresses, layout.addresses) ? layout : { ...layout, addresses };
@@ -62,6 +57,10 @@ function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): b
   const { to } = move;
   const node = [...nodes, ...to.nodes].find((one) => nodes.includes(one) !== to.nodes.includes(one));
   if (node !== undefined) return goal.nodes.includes(node) === to.nodes.includes(node);
+  if (to.replicas === replicas) {
+    const staying = nodes.filter((one) => goal.nodes.includes(one));
+    return sameZones(staying, to.zones, goal.zones);
+  }
   return Math.sign(goal.replicas - replicas) === to.replicas - replicas;
 }
 
@@ -70,11 +69,11 @@ function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): b
  * layout unchanged if a key would lose its majority.
  */
 export function withRemovalFirst(layout: Layout, node: string, lost: readonly string[]): Layout {
-  const { nodes, replicas, goal, move } = layout;
+  const { nodes, replicas, zones, goal, move } = layout;
   if (goal === null || !nodes.includes(node)) return layout;
   const next = move?.to ?? nextOf(layout, goal);
-  const to = { nodes: nodes.filter((one) => one !== node), replicas };
-  if (next?.nodes.includes(node) === false || to.nodes.length === 0) return layout;
+  if (next?.nodes.includes(node) === false || nodes.length === 1) return layout;
+  const to = firstPlacementStep(layout, { nodes: nodes.filter((one) => one !== node), replicas, zones });
   const problem = problemOnTheWay(layout, to, lost) ?? problemOnTheWay(to, goal, lost);
   return problem === undefined ? withGoal({ ...layout, move: { to, isSettling: false } }, goal) : layout;
 }
@@ -89,7 +88,7 @@ export function withNextPhase(layout: Layout): Layout {
     return to === undefined ? withGoal(layout, null) : { ...layout, move: { to, isSettling: false } };
   }
   if (!move.isSettling) return { ...layout, move: { ...move, isSettling: true } };
-  return withGoal({ ...layout, ...move.to, move: null }, goal);
+  return withGoal({ ...move.to, addresses: layout.addresses, goal, move: null }, goal);
 }
 
 /**
@@ -105,45 +104,34 @@ export function withCopyRestarted(layout: Layout): Layout {
   return { ...layout, move: layout.move && { ...layout.move, isSettling: false } };
 }
 
-function goalOf({ nodes, replicas }: Membership, change: LayoutChange): Membership | string {
-  switch (change.kind) {
-    case 'add': {
-      if (nodes.includes(change.node)) return { nodes, replicas };
-      if (nodes.length >= NODES_MAX) return `a cluster has at most ${NODES_MAX} nodes: remove one first`;
-      // In a fully replicated cluster, a new node also raises the replication factor, up to the default.
-      const isWhole = nodes.length === replicas && replicas < REPLICAS_DEFAULT;
-      return { nodes: [...nodes, change.node], replicas: isWhole ? replicas + 1 : replicas };
-    }
-    case 'remove':
-      if (nodes.length === 1 && nodes.includes(change.node))
-        return `${change.node} is the last node of the cluster and cannot be removed`;
-      return { nodes: nodes.filter((node) => node !== change.node), replicas };
-    case 'replicas':
-      if (change.replicas > REPLICAS_MAX) return `a key has at most ${REPLICAS_MAX} replicas`;
-      if (change.replicas <= nodes.length) return { nodes, replicas: change.replicas };
-      return `${change.replicas} replicas of each key need as many nodes, but the cluster has ${nodes.length}: add a node first`;
-  }
-}
-
 /** Sets the target membership, or clears it if reached, and drops the addresses of removed nodes. */
 function withGoal(layout: Layout, goal: Membership | null): Layout {
-  const isReached = goal === null || nextOf(layout, goal) === undefined;
+  const isReached = goal === null || (sameMembership(layout, goal) && layout.targetPlacement === undefined);
   const present = [...layout.nodes, ...(layout.move?.to.nodes ?? []), ...(goal?.nodes ?? [])];
   const addresses = Object.fromEntries(Object.entries(layout.addresses).filter(([node]) => present.includes(node)));
   return { ...layout, addresses, goal: isReached ? null : goal };
 }
 
-/** Returns the membership one node or one replica closer to `goal`, or undefined if `goal` is reached. */
-function nextOf({ nodes, replicas }: Membership, goal: Membership): Membership | undefined {
+/** Returns the membership one step closer to `goal`, or undefined if `goal` is reached. */
+function nextOf(from: Membership, goal: Membership): Membership | undefined {
+  return sameMembership(from, goal) ? nextPlacementStep(from) : firstPlacementStep(from, nextMembers(from, goal));
+}
+
+/** Applies one difference from `goal`: joins first, then decommissions, the replication factor and the zones. */
+function nextMembers({ nodes, replicas, zones }: Membership, goal: Membership): Membership {
   const coming = goal.nodes.find((node) => !nodes.includes(node));
   if (coming !== undefined) {
     const isWhole = nodes.length === replicas && goal.replicas > replicas;
-    return { nodes: [...nodes, coming], replicas: isWhole ? replicas + 1 : replicas };
+    return {
+      nodes: [...nodes, coming],
+      replicas: isWhole ? replicas + 1 : replicas,
+      zones: zones && { ...goal.zones, ...zones },
+    };
   }
   const going = nodes.find((node) => !goal.nodes.includes(node));
-  if (going !== undefined) return { nodes: nodes.filter((node) => node !== going), replicas };
-  if (replicas === goal.replicas) return undefined;
-  return { nodes, replicas: replicas + Math.sign(goal.replicas - replicas) };
+  if (going !== undefined) return { nodes: nodes.filter((node) => node !== going), replicas, zones };
+  if (replicas !== goal.replicas) return { nodes, replicas: replicas + Math.sign(goal.replicas - replicas), zones };
+  return { nodes, replicas, zones: goal.zones };
 }
 
 /** Returns an error message if any step towards `goal` would leave a key without a majority of voters (rule 18b). */
@@ -160,10 +148,13 @@ function problemOnTheWay(layout: Membership, goal: Membership, lost: readonly st
   return undefined;
 }
 
-function withoutMajority({ nodes, replicas }: Membership, to: Membership): string {
+function withoutMajority({ nodes, replicas, zones }: Membership, to: Membership): string {
   const copies = Math.min(nodes.length, replicas);
+  const step = sameZones(nodes, zones, { ...zones, ...to.zones })
+    ? `resizing from ${nodes.length} to ${to.nodes.length} nodes`
+    : 'assigning zones';
   return (
-    `while resizing from ${nodes.length} to ${to.nodes.length} nodes some keys would have no majority, since each has ` +
+    `while ${step} some keys would have no majority, since each has ` +
     `${copies} ${copies === 1 ? 'replica' : 'replicas'}: moving a replica requires a replication factor of at least 3`
   );
 }

@@ -2,6 +2,7 @@
 import { majority } from '../../core/level.js';
 import type { MemberPhase, MemberStatus } from '../../core/members/member-status.js';
 import type { NodeState, PeerStats, RepairStats } from '../../core/live/node-stats.js';
+import { zoneStatuses, type ZoneStatus } from '../../core/members/zone-survival.js';
 
 export interface NodeReadiness extends NodeIdentity {
   readonly ready: boolean;
@@ -14,6 +15,8 @@ export interface NodeReadiness extends NodeIdentity {
   readonly learnt: number;
   /** Whether the node is new and has not yet received its first keys. */
   readonly joining: boolean;
+  /** The cluster's zones, judged by the nodes that this one reaches. Absent in a cluster without zones. */
+  readonly zones?: readonly ZoneStatus[] | undefined;
   readonly stand: NodeState['stand'];
   readonly repair: RepairReadiness;
 }
@@ -45,6 +48,8 @@ export function readinessOf(
 ): NodeReadiness {
   const { treesComplete, keysScanned, comparing = null, progress, mended, conflictsKept: conflicts } = repair;
   const hints = Object.fromEntries(peers.filter((peer) => peer.hints > 0).map((peer) => [peer.id, peer.hints]));
+  const available = peers.filter(({ reachable }) => reachable).map(({ id }) => id);
+  if (standing.phase === 'voting') available.push(identity.node);
   return {
     ready: ready && !stopping,
     ...(stopping ? { reason: 'the node is stopping' } : !ready && { reason: unreadyReason(standing, peers, refusals) }),
@@ -58,6 +63,7 @@ export function readinessOf(
       roundTripMs,
       clockOffsetMs,
     })),
+    ...(members.layout.zones && { zones: zoneStatuses(members.layout, available) }),
     stand,
     repair: { hints, treesComplete, keysScanned, comparing, progress, mended, conflicts },
   };

@@ -109,13 +109,13 @@ export class LocalMembership {
     const lost = lostIn(seats);
     const lostBefore = lostIn(this.#seats);
     const given = lost.filter((node) => !lostBefore.includes(node));
-    const isMoved = layout !== null && JSON.stringify(layout) !== JSON.stringify(this.#seats.layout);
+    const isMoved = JSON.stringify(layout) !== JSON.stringify(this.#seats.layout);
     const isOther = isMoved || lost.join() !== lostBefore.join();
     const firstNew = this.#seats.epoch + 1;
     this.#seats = seats;
     if (given.length > 0) context.log.warn({ lost: given }, 'An operator has declared the data of these nodes lost');
     if (isOther) ring.setMembership({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
-    if (isMoved) context.links.know(layout.addresses);
+    if (isMoved && layout !== null) context.links.know(layout.addresses);
     context.links.newEpoch();
     for (const [peer, log] of this.#logsIn(seats)) heard.replaced(peer, log, firstNew);
     for (const peer of this.#peersIn(seats)) if (!this.mayVote(peer)) context.links.votes(peer, false);

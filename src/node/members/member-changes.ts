@@ -1,9 +1,9 @@
 /**
- * Handles operator requests to add or decommission nodes, change the replication factor or accept data loss
- * (docs/protocol.md rule 18).
+ * Handles operator requests to add or decommission nodes, change the replication factor or the zones, or accept data
+ * loss (docs/protocol.md rule 18).
  */
 import type { ErrorDetails } from '../../core/errors.js';
-import type { Layout, MemberChange } from '../../core/members/rebalance-plan.js';
+import { usesZones, type Layout, type MemberChange } from '../../core/members/rebalance-plan.js';
 import { lossOf } from '../../core/members/data-loss-estimate.js';
 import { withoutLost, withMembers, type MembershipConfig } from '../../core/members/membership-config.js';
 import type { RefusedChange } from '../../ports/admin.js';
@@ -43,6 +43,11 @@ export class MemberChanges {
     const { members, register, context } = this.#deps;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.standing.reason });
+    const older = change.kind === 'zones' ? this.#nodesWithoutZoneSupport() : [];
+    if (older.length > 0) {
+      const reason = `zones need this release on every node: start or upgrade ${older.join(', ')}`;
+      return done({ code: 'INVALID_ARGUMENT', reason });
+    }
     let refused: RefusedChange | undefined;
     const isHere = (node: string): boolean => node === context.self.node || context.links.reachable(node);
     // Unreachable nodes are removed before their keys are copied, which leaves fewer copies for a while. So that a
@@ -62,6 +67,14 @@ export class MemberChanges {
     });
   }
 
+  #nodesWithoutZoneSupport(): string[] {
+    const { self, links } = this.#deps.context;
+    if (usesZones(this.layout)) return [];
+    const peers = Object.keys(this.layout.addresses).filter((node) => node !== self.node);
+    // A node that is down may return with another release.
+    return peers.filter((node) => !links.isUp(node) || !links.supports(node, 'zones'));
+  }
+
   /**
    * Declares the data of these nodes lost (docs/protocol.md rule 18i). No majority is available, so this node decides
    * alone and its peers adopt the result. A lost node that returns rejoins as a learner.
@@ -78,7 +91,7 @@ export class MemberChanges {
   #acceptLossProblem(lost: readonly string[]): string | undefined {
     const { members, context } = this.#deps;
     const { self, links } = context;
-    const { nodes, replicas } = this.layout;
+    const { nodes } = this.layout;
     const unknown = lost.filter((node) => !nodes.includes(node));
     if (unknown.length > 0) return `not a cluster member: ${unknown.join(', ')}`;
     if (lost.includes(self.node))
@@ -92,7 +105,7 @@ export class MemberChanges {
     if (!members.votes && members.standing.phase !== 'in doubt') return members.standing.reason;
     if (!members.votes && others.length > 0)
       return `${self.node} may have lost data itself: send the request to a voting node`;
-    if (lossOf({ nodes, replicas }, lost).still === 0 && members.votes)
+    if (lossOf(this.layout, lost).still === 0 && members.votes)
       return 'every key still has a majority without these nodes: restart or remove them instead';
     return undefined;
   }

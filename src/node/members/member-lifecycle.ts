@@ -323,6 +323,8 @@ export class MemberLifecycle {
   }
 
   #enter(phase: MemberPhase, doubt = ''): void {
+    // A new node stores its zones before its first record, because records without zones mean a hash ring (rule 23a).
+    if (phase === 'catching up' && this.#deps.ring.zones !== undefined) this.#membership.write();
     this.#phase = phase;
     this.#doubt = doubt;
     this.#learnt.clear();

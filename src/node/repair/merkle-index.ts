@@ -7,7 +7,7 @@ import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { isAhead } from '../../core/register/replica-catch-up.js';
 import { MerkleForest } from '../../core/repair/merkle-forest.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
-import type { Ring } from '../../core/ring.js';
+import { groupAfter, type Ring } from '../../core/ring.js';
 import { emptyRecord, type ReplicaRecord } from '../../core/register/register.js';
 import { compareKeys } from '../../core/scan/key-range.js';
 import { TransientMap } from '../../core/transient-map.js';
@@ -45,8 +45,11 @@ export class MerkleIndex {
   readonly #ahead = new TransientMap<string, true>();
   #stopped = false;
   #scanned = 0;
-  /** The joined names of all replica groups, used to detect layout changes. */
-  #groups = '';
+  /**
+   * Identifies the replica set of every key, now and after the current rebalance step. The names of the sets are not
+   * enough, because a placement table can move keys between sets that exist both before and after.
+   */
+  #groups = { now: '', afterStep: '' };
   /** Whether the store may hold keys that this node no longer replicates. */
   #hasForeign = false;
   #mayDrop = false;
@@ -77,11 +80,10 @@ export class MerkleIndex {
    */
   onLayoutChanged(): void {
     const { ring, context } = this.#deps;
-    const groups = groupsOf(ring);
-    const isSame = groups === this.#groups;
-    this.#groups = groups;
-    if (isSame) return this.forest.setArcs(ring.arcs);
-    if (this.forest.merge(ring.arcs)) {
+    const previous = this.#groups;
+    this.#groups = groupsOf(ring);
+    if (this.#groups.now === previous.now) return this.forest.setArcs(ring.arcs);
+    if (this.#groups.now === previous.afterStep && this.forest.merge(ring.arcs)) {
       this.#hasForeign = true;
       return this.#maybeDrop();
     }
@@ -209,6 +211,6 @@ export class MerkleIndex {
   }
 }
 
-function groupsOf({ arcs }: Ring): string {
-  return [...new Set(arcs.map(({ group }) => group))].sort().join(', ');
+function groupsOf(ring: Ring): { now: string; afterStep: string } {
+  return { now: ring.signature(({ group }) => group), afterStep: ring.signature(groupAfter) };
 }

@@ -11,6 +11,7 @@ import { INITIAL_MEMBERSHIP_CONFIG, type MembershipConfig } from '../../core/mem
 import { isPolicy, type Policy, type PolicyState } from '../../core/policy.js';
 import type { RepairWatermarks } from '../../core/repair/repair-watermarks.js';
 import type { MetadataEntry, MetadataChange } from '../../ports/store.js';
+import { usesZones } from '../../core/members/rebalance-plan.js';
 
 export interface PersistentMetadata {
   readonly floor: Ballot;
@@ -27,6 +28,12 @@ export interface PersistentMetadata {
   /** The cluster's nodes and replication factor when this node last became a voter. Undefined if it never did. */
   readonly members?: Membership | undefined;
 }
+
+/**
+ * A configuration with zones is wrapped, so that older releases refuse to start on it. They would otherwise ignore the
+ * placement table and delete the keys that their hash ring assigns to other nodes.
+ */
+type StoredConfig = MembershipConfig | { readonly zoned: MembershipConfig };
 
 /** Limit for loading metadata entries. It must exceed the number of entries that a node stores. */
 export const METADATA_ENTRIES_MAX = 100;
@@ -54,7 +61,9 @@ export function decodeMetadata(notes: readonly MetadataEntry[], policy: Policy):
     marks: found<PersistentMetadata['marks']>(MARKS, {}, (marks) => Object.values(marks).every(Number.isSafeInteger)),
     log: found<string | undefined>(LOG, undefined, isIncarnation),
     heard: found<PersistentMetadata['heard']>(HEARD, {}, isObject),
-    seats: found<MembershipConfig>(SEATS, INITIAL_MEMBERSHIP_CONFIG, (seats) => Number.isSafeInteger(seats.epoch)),
+    seats: configIn(
+      found<StoredConfig>(SEATS, INITIAL_MEMBERSHIP_CONFIG, (stored) => Number.isSafeInteger(configIn(stored).epoch)),
+    ),
     doubt: found<string | undefined>(DOUBT, undefined, (doubt) => typeof doubt === 'string'),
     members: found<Membership | undefined>(MEMBERS, undefined, (members) => Array.isArray(members?.nodes)),
   };
@@ -91,7 +100,12 @@ export function peerPositionsEntry(logs: {
 }
 
 export function membershipConfigEntry(seats: MembershipConfig): MetadataChange {
-  return { space: 'meta', name: SEATS, bytes: encoded(seats) };
+  const stored: StoredConfig = usesZones(seats.layout) ? { zoned: seats } : seats;
+  return { space: 'meta', name: SEATS, bytes: encoded(stored) };
+}
+
+function configIn(stored: StoredConfig): MembershipConfig {
+  return (stored as { readonly zoned?: MembershipConfig }).zoned ?? (stored as MembershipConfig);
 }
 
 export function membersEntry(members: Membership): MetadataChange {

@@ -1,6 +1,7 @@
 /** Checks that the final membership reflects the add and remove requests that the cluster accepted. */
 import type { Layout } from '../../../src/core/members/rebalance-plan.js';
 import { Violation } from './violation.js';
+import { Ring } from '../../../src/core/ring.js';
 
 interface MembershipRequest {
   readonly isMember: boolean;
@@ -12,6 +13,11 @@ interface MembershipRequest {
 export class MembershipRequests {
   /** The latest add or remove request for each node. */
   readonly #wishes = new Map<string, MembershipRequest>();
+  #hasZones = false;
+
+  zonesAccepted(): void {
+    this.#hasZones = true;
+  }
 
   /** Records a request to add or remove a node. Call the returned function when the cluster accepts it. */
   asked(node: string, isMember: boolean): () => void {
@@ -26,11 +32,24 @@ export class MembershipRequests {
   /**
    * Checks that the final members match the accepted add and remove requests. Call this after rebalancing has finished.
    */
-  judge({ nodes }: Layout): void {
+  judge(layout: Layout): void {
+    const { nodes, zones } = layout;
+    if (this.#hasZones && zones === undefined)
+      throw new Violation('an accepted membership change is applied', 'the cluster has no zones');
+    checkZoneSpread(layout);
     for (const [node, { isMember, isLast, isTakenOn }] of this.#wishes) {
       if (!isLast || !isTakenOn || nodes.includes(node) === isMember) continue;
       const what = `${node} should have ${isMember ? 'joined' : 'left'}, but the members are ${nodes.join()}`;
       throw new Violation('an accepted membership change is applied', what);
     }
   }
+}
+
+function checkZoneSpread(layout: Layout): void {
+  const { zones, replicas } = layout;
+  if (zones === undefined) return;
+  const wanted = Math.min(replicas, new Set(Object.values(zones)).size);
+  const crowded = new Ring(layout).callersHomes.find((homes) => new Set(homes.map((id) => zones[id])).size < wanted);
+  if (crowded !== undefined)
+    throw new Violation('replicas are in distinct zones', `${crowded.join()} in ${JSON.stringify(zones)}`);
 }

@@ -15,6 +15,7 @@ import { TimingScheduler } from './timing-scheduler.js';
 import { Violation } from '../checkers/violation.js';
 import { MembershipRequests } from '../checkers/membership-requests.js';
 import { CODECS, OBJECTS } from './wire.js';
+import type { Zones } from '../../../src/core/placement/zones.js';
 
 function firstLayout({ nodes, replicas }: Membership): Layout {
   return { nodes, replicas, addresses: addressesOf(nodes), goal: null, move: null };
@@ -33,10 +34,13 @@ export class SimCluster {
   /** Nodes whose addition was requested, even if the request is not committed yet. */
   readonly coming = new Set<string>();
   readonly wishes = new MembershipRequests();
+  /** The zone with which each machine joins. */
+  readonly zones: Zones | undefined;
   readonly #first: Layout;
 
   constructor(plan: Plan, observer: Observer) {
-    const { seed } = plan;
+    const { seed, zoning } = plan;
+    this.zones = zoning?.zones;
     const scheduler =
       plan.scheduler.kind === 'timing'
         ? new TimingScheduler()
@@ -56,6 +60,7 @@ export class SimCluster {
           name,
           seed,
           cluster,
+          zones: zoning?.isInitial === true ? zoning.zones : undefined,
           cacheBytesMax: plan.cacheBytesMax,
           createdKeysMax: plan.createdKeysMax ?? plan.scan?.createdKeysMax,
           graceMs: plan.graceMs,

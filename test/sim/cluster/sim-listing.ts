@@ -51,7 +51,7 @@ export class SimListing {
 
   #newMerge(): ScanMerge {
     const { layout, epoch } = this.#options.cluster.seating;
-    const ring = new Ring({ nodes: layout.nodes, replicas: layout.replicas });
+    const ring = new Ring({ ...layout, move: null });
     ring.setMembership(layout);
     this.#view = { ring, epoch };
     this.#lost = new Set();

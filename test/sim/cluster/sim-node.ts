@@ -23,11 +23,15 @@ import type { Host, Scheduler, SimEvent } from './scheduler.js';
 import { clockOf, type MachineClock } from './sim-clock.js';
 import type { SimDisk } from './sim-disk.js';
 import type { SimNetwork } from './sim-network.js';
+import type { Zones } from '../../../src/core/placement/zones.js';
+import { INITIAL_MEMBERSHIP_CONFIG, initialConfigOf } from '../../../src/core/members/membership-config.js';
 
 export interface SimNodeOptions {
   readonly name: string;
   readonly seed: number;
   readonly cluster: { readonly nodes: readonly string[]; readonly replicas: number; readonly policy: Policy };
+  /** The zones in the cluster file. */
+  readonly zones?: Zones | undefined;
   readonly cacheBytesMax: number;
   readonly createdKeysMax: number | undefined;
   /** The minimum age of a tombstone before it can be purged. */
@@ -114,7 +118,7 @@ export class SimNode {
   }
 
   #run(process: Process, store: LoggedStore, memory: PersistentMetadata): void {
-    const { name, seed, cluster, cacheBytesMax, graceMs, network, observer } = this.#options;
+    const { name, seed, cluster, zones, cacheBytesMax, graceMs, network, observer } = this.#options;
     const random = new Prng(seed, `node/${name}/${this.#lives}`);
     const self = { node: name, incarnation: random.hex64() };
     const members = Object.keys(memory.seats.layout?.addresses ?? addressesOf(cluster.nodes));
@@ -128,9 +132,11 @@ export class SimNode {
       receiver: undefined,
       peers,
     });
+    const file = { ...cluster, nodes: known, addresses: addressesOf(known) };
+    const seats = memory.seats === INITIAL_MEMBERSHIP_CONFIG ? initialConfigOf({ ...file, zones }) : memory.seats;
     process.node = new Node({
       self,
-      cluster: { ...cluster, nodes: known, addresses: addressesOf(known) },
+      cluster: file,
       clock: clockOf(this.clock, process),
       random,
       store,
@@ -142,7 +148,7 @@ export class SimNode {
       noteCodec,
       followCodec: replicationCodec,
       recordCodec,
-      memory,
+      memory: { ...memory, seats },
       isWhole: this.disk.isOriginal,
       onVote: () => this.#voted(process),
       onStand: (stand) => {

@@ -63,6 +63,8 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a span confirmed after created keys were forgotten': 'span after overflow',
   'a creation mark that includes keys that are not durable': 'span during creation',
   'a range read that ignores epochs': 'range from an old epoch',
+  'a step that replaces several replicas of a key': 'zone adoption',
+  'an adoption that ends after its first step': 'zone adoption',
 };
 
 test('every bug that the simulation must detect has a code patch that plants it', (t) => {

@@ -5,6 +5,7 @@ import type { Mutant } from './mutant.js';
 import { PATH_MUTANTS } from './path-mutants.js';
 import { SCAN_MUTANTS } from './scan-mutants.js';
 import { MAINTENANCE_MUTANTS } from './maintenance-mutants.js';
+import { ZONE_MUTANTS } from './zone-mutants.js';
 
 const REPLICA_MUTANTS: readonly Mutant[] = [
   {
@@ -138,4 +139,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBER_MUTANTS,
   ...LOG_MUTANTS,
   ...SCAN_MUTANTS,
+  ...ZONE_MUTANTS,
 ];

@@ -4,6 +4,7 @@ import { addressesOf } from '../../node/test-cluster.js';
 import type { Fault } from './plan.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
+import { zonesFor } from '../../../src/core/placement/zones.js';
 
 export type Say = (line: string) => void;
 
@@ -123,6 +124,9 @@ function begin(
     case 'drift':
       skewClock(cluster, fault, say);
       return;
+    case 'zones':
+      changeZones(cluster, fault, say, isHealed);
+      return;
     case 'member':
     case 'collect':
     case 'policy':
@@ -133,7 +137,7 @@ function begin(
 /** Adds or removes a node. Keeps at least three members, because two cannot tolerate a failure. */
 function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind: 'member' }>, say: Say): void {
   const { layout } = cluster;
-  const { nodes } = layout.goal ?? layout;
+  const { nodes, zones } = layout.goal ?? layout;
   const isThere = nodes.includes(node);
   const areFew = (those: readonly string[]): boolean => those.filter((one) => !cluster.leaving.has(one)).length <= 3;
   // An unreachable node is removed before pending joins complete, so enough current members must remain without them.
@@ -141,7 +145,7 @@ function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind:
   if (isThere && (areFew(nodes) || (goesFirst && areFew(layout.nodes)))) return;
   const change: MemberChange = isThere
     ? { kind: 'remove', node }
-    : { kind: 'add', node, at: addressesOf([node])[node]! };
+    : { kind: 'add', node, at: addressesOf([node])[node]!, zone: zones && cluster.zones?.[node] };
   say(`request to ${via}: ${change.kind} ${node}`);
   if (isThere) {
     cluster.leaving.add(node);
@@ -155,6 +159,28 @@ function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind:
   cluster.node(via).changeMembers(change, (refused) => {
     say(`${change.kind} ${node}: ${refused?.reason ?? 'accepted'}`);
     if (refused === undefined) takenOn();
+  });
+}
+
+const ZONES_RETRY_MS = 200;
+const ZONES_TRIES = 20;
+
+/** Assigns zones. Like the admin client, repeats the request while it is refused. */
+function changeZones(
+  cluster: SimCluster,
+  fault: Extract<Fault, { kind: 'zones' }>,
+  say: Say,
+  isHealed: () => boolean,
+  tries = 1,
+): void {
+  const zones = zonesFor((cluster.layout.goal ?? cluster.layout).nodes, fault.zones);
+  say(`request to ${fault.via}: zones ${JSON.stringify(zones)}`);
+  cluster.node(fault.via).changeMembers({ kind: 'zones', zones }, (refused) => {
+    say(`zones: ${refused?.reason ?? 'accepted'}`);
+    if (refused === undefined) return cluster.wishes.zonesAccepted();
+    cluster.scheduler.atTime(ZONES_RETRY_MS, undefined, () => {
+      if (tries < ZONES_TRIES && !isHealed()) changeZones(cluster, fault, say, isHealed, tries + 1);
+    });
   });
 }
 

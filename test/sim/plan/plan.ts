@@ -1,6 +1,7 @@
 /** The complete input of a simulation run. The same plan always produces the same run. */
 import type { Level } from '../../../src/core/level.js';
 import type { Policy } from '../../../src/core/policy.js';
+import type { Zones } from '../../../src/core/placement/zones.js';
 
 export type ClientKind = 'get' | 'put' | 'cas' | 'create' | 'delete';
 
@@ -38,6 +39,8 @@ export type Fault =
   | { readonly kind: 'collect'; readonly node: string; readonly key: string; readonly after: number }
   /** Adds the node to the cluster, or removes it if it is already a member. */
   | { readonly kind: 'member'; readonly node: string; readonly via: string; readonly after: number }
+  /** Assigns the members to these zones. */
+  | { readonly kind: 'zones'; readonly zones: Zones; readonly via: string; readonly after: number }
   | { readonly kind: 'policy'; readonly node: string; readonly policy: Policy; readonly after: number };
 
 export interface Workload {
@@ -85,6 +88,8 @@ export interface Plan {
   readonly nodes: readonly string[];
   /** The initial members. Default: all machines. */
   readonly keepers?: readonly string[] | undefined;
+  /** The zone with which each machine starts or joins, and whether the cluster has zones from the start. */
+  readonly zoning?: { readonly zones: Zones; readonly isInitial: boolean } | undefined;
   readonly replicas: number;
   readonly policy: Policy;
   /** The minimum age of a tombstone before it can be purged. */

@@ -32,6 +32,8 @@ export function checkKey(name: string): void {
 /** Returns undefined if the verb is not a membership command. */
 export function memberChangeOf(verb: string, subject: string): MemberChange | undefined {
   if (verb === 'accept-loss') return { kind: 'accept-loss', lost: subject.split(',') };
+  if (verb === 'zones')
+    return { kind: 'zones', zones: Object.fromEntries(subject.split(',').map((zone, at) => [`n${at + 1}`, zone])) };
   if (verb === 'remove') return { kind: 'remove', node: subject };
   if (verb === 'add') return { kind: 'add', node: subject, at: addressesOf([subject])[subject]! };
   return verb === 'replicas' ? { kind: 'replicas', replicas: Number(subject) } : undefined;

@@ -28,6 +28,7 @@
  *     k: collect x via n1 => collected       purge the tombstone; the outcome is `kept` if any replica keeps it
  *     k: change PC/EC via n1 => done         change the policy
  *     m: remove n1 via n2 => taken on        change the membership; also `add n4`, `replicas 3`, `accept-loss n2,n3`
+ *     m: zones a,a,b,c via n2                assign n1, n2, … to these zones
  *
  * After a request, the cluster runs until the reply arrives or `MOMENT_MS` passes, and then for another 10 ms.
  */
@@ -218,7 +219,9 @@ class Scenario {
       case 'run':
         if (words[0] !== 'until') this.#run(milliseconds(words[0]));
         else
-          this.#cluster.run(Infinity, () => this.#cluster.nodes.some((one) => one.seating?.epoch === Number(words[2])));
+          this.#cluster.run(Infinity, () =>
+            this.#cluster.nodes.some((one) => (one.seating?.epoch ?? 0) >= Number(words[2])),
+          );
         return true;
       case 'tombstones':
         writeTombstones(this.#cluster.node('n2'), this.#key, Number(words[0]));

@@ -10,6 +10,7 @@ import { LOSS_SCENARIOS } from './loss-scenarios.js';
 import { REMOVAL_SCENARIOS } from './removal-scenarios.js';
 import { REBALANCE_SCENARIOS } from './rebalance-scenarios.js';
 import { MAINTENANCE_SCENARIOS } from './maintenance-scenarios.js';
+import { ZONE_SCENARIOS } from './zone-scenarios.js';
 
 const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -268,6 +269,7 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...CLOCK_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...REBALANCE_SCENARIOS,
+  ...ZONE_SCENARIOS,
   ...HANDOVER_SCENARIOS,
   ...REMOVAL_SCENARIOS,
   ...LOSS_SCENARIOS,

@@ -24,6 +24,7 @@ import { CLIENT_OPTIONS } from '../grpc-options.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { createDialer } from '../tls.js';
 import { afterLookup, channelTarget } from './channel-target.js';
+import type { Membership } from '../../../core/ring.js';
 
 /** Admin methods that may change state, so a lost response leaves their outcome unknown. */
 const INDEFINITE_METHODS: readonly Method[] = ['Conflicts', 'ChangeMembers', 'ChangeUser'];
@@ -44,8 +45,14 @@ export class AdminClient implements AdminCalls {
     this.#client = this.#dial();
   }
 
-  status(timeoutMs: number): Promise<NodeReport> {
-    return this.#ask('Status', {}, timeoutMs);
+  async status(timeoutMs: number): Promise<NodeReport> {
+    const report = await this.#ask<NodeReport>('Status', {}, timeoutMs);
+    const members = withoutEmptyZones(report.members);
+    const { goal, next } = members;
+    return {
+      ...report,
+      members: { ...members, goal: goal && withoutEmptyZones(goal), next: next && withoutEmptyZones(next) },
+    };
   }
 
   changePolicy(
@@ -182,6 +189,12 @@ export class AdminClient implements AdminCalls {
       return value;
     }
   }
+}
+
+/** Protobuf decodes absent maps and lists as empty ones. This removes them again. */
+function withoutEmptyZones<T extends Membership>({ zones, placement, targetPlacement, ...rest }: T): T {
+  const fields = Object.entries({ zones, placement, targetPlacement });
+  return { ...(rest as T), ...Object.fromEntries(fields.filter(([, value = []]) => Object.keys(value).length > 0)) };
 }
 
 type Method = 'Status' | 'Conflicts' | 'Records' | 'Inspect' | 'ChangeMembers' | 'Users' | 'ChangeUser';

@@ -6,14 +6,18 @@ import type { ErrorDetails } from '../../../core/errors.js';
 import type { MemberAddress, MemberChange } from '../../../core/members/rebalance-plan.js';
 import type { AdminService, RefusedChange } from '../../../ports/admin.js';
 import { failure, refusal } from '../grpc-errors.js';
+import type { Zones } from '../../../core/placement/zones.js';
+import { NODES_MAX } from '../../../core/defaults.js';
 
 interface ChangeRequest {
   /** Unknown enum values arrive as numbers. */
-  readonly action: 'ADD' | 'REMOVE' | 'REPLICAS' | 'ACCEPT_LOSS' | 'ACTION_UNSPECIFIED' | number;
+  readonly action: 'ADD' | 'REMOVE' | 'REPLICAS' | 'ACCEPT_LOSS' | 'ZONES' | 'ACTION_UNSPECIFIED' | number;
   readonly node: string;
   readonly at: MemberAddress | null;
   readonly replicas: number;
   readonly lost: readonly string[];
+  readonly zone: string;
+  readonly zones: Zones;
 }
 
 const NODE_NAME = new RegExp(NAME_PATTERN);
@@ -38,14 +42,15 @@ function errorOf({ code, reason }: RefusedChange): ErrorDetails {
 }
 
 /** Returns the parsed change, or an error message if the request is invalid. */
-function changeOf({ action, node, at, replicas, lost }: ChangeRequest): MemberChange | string {
+function changeOf({ action, node, at, replicas, lost, zone, zones }: ChangeRequest): MemberChange | string {
   switch (action) {
     case 'ADD': {
       if (!NODE_NAME.test(node)) return `${JSON.stringify(node)} is not a valid node name`;
+      if (zone !== '' && !NODE_NAME.test(zone)) return invalidName(zone);
       const wrong =
         at === null ? 'none' : [at.address, at.clients, at.http].find((one) => parseAddress(one) === undefined);
       return wrong === undefined
-        ? { kind: 'add', node, at: at! }
+        ? { kind: 'add', node, at: at!, ...(zone !== '' && { zone }) }
         : `the addresses of ${node} must be host:port, not ${wrong}`;
     }
     case 'REMOVE':
@@ -54,7 +59,20 @@ function changeOf({ action, node, at, replicas, lost }: ChangeRequest): MemberCh
       return replicas > 0 ? { kind: 'replicas', replicas } : 'the replication factor must be at least 1';
     case 'ACCEPT_LOSS':
       return lost.length > 0 ? { kind: 'accept-loss', lost } : 'ACCEPT_LOSS requires at least one node name';
+    case 'ZONES':
+      return zonesProblem(zones) ?? { kind: 'zones', zones };
     default:
-      return 'action must be ADD, REMOVE, REPLICAS or ACCEPT_LOSS';
+      return 'action must be ADD, REMOVE, REPLICAS, ZONES or ACCEPT_LOSS';
   }
+}
+
+function zonesProblem(zones: Zones): string | undefined {
+  const entries = Object.entries(zones);
+  if (entries.length === 0 || entries.length > NODES_MAX) return `ZONES requires the zones of 1 to ${NODES_MAX} nodes`;
+  const wrong = entries.flat().find((name) => !NODE_NAME.test(name));
+  return wrong === undefined ? undefined : invalidName(wrong);
+}
+
+function invalidName(name: string): string {
+  return `${JSON.stringify(name.slice(0, 80))} is not a valid name: use 1 to 64 letters, digits, "-" or "_"`;
 }

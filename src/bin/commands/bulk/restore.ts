@@ -34,6 +34,7 @@ import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
 import { requireManifest, warnOfMissing } from './backup.js';
+import { configOfFile } from '../../node-process/initial-membership.js';
 
 interface RestoreOptions extends ClusterOptions {
   readonly nodes?: number;
@@ -137,7 +138,10 @@ async function fill(
   onWritten: (entries: readonly BackupEntry[]) => Promise<void>,
   isNew: boolean,
 ): Promise<Manifest> {
-  const ring = new Ring({ nodes: cluster.topology.nodes.map(({ id }) => id), replicas: cluster.topology.replicas });
+  const { topology } = cluster;
+  const ring = new Ring(
+    configOfFile(topology).layout ?? { nodes: topology.nodes.map(({ id }) => id), replicas: topology.replicas },
+  );
   const nodes: RestoredNode[] = [];
   try {
     // Make LevelDB's files readable by their owner only.
@@ -194,7 +198,7 @@ function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ri
   const floor: Ballot = { time, node: 'backup', incarnation: sha256(manifest.cluster).slice(0, 16), sub: 0 };
   const logOf = (id: string): string => sha256(JSON.stringify([manifest, topology.name, id])).slice(0, 16);
   const logs = Object.fromEntries(ring.nodes.map((id) => [id, logOf(id)]));
-  const seats = { ...INITIAL_MEMBERSHIP_CONFIG, epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
+  const seats = { ...configOfFile(topology), epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
   const members = { nodes: ring.nodes, replicas: ring.replicas };
   return (id) => [floorEntry(floor), walIdEntry(logs[id]!), membershipConfigEntry(seats), membersEntry(members)];
 }

@@ -6,6 +6,8 @@ import { withAdmin } from '../../cluster/with-connection.js';
 import { example, perform } from '../../program.js';
 import type { Output, Style } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
+import { zoneLines } from '../../terminal/zone-lines.js';
+import { latestReport } from '../../../client/members.js';
 
 interface MembersOptions extends NodesOptions {
   /** Comma-separated IDs of the nodes whose data is declared lost, or `true` to only preview the loss. */
@@ -29,9 +31,11 @@ export function setup(command: Command): void {
 
 async function members({ acceptLoss, ...options }: MembersOptions, output: Output): Promise<void> {
   if (typeof acceptLoss === 'string') return accept(acceptLoss.split(','), options, output);
-  const known = await withAdmin(options, (admin) => admin.members());
-  if (acceptLoss) printLossPreview(known, output);
-  else output.result(known, ...memberTable(known, output));
+  await withAdmin(options, async (admin) => {
+    const known = await admin.members();
+    if (acceptLoss) printLossPreview(known, latestReport(await admin.status())!.members, output);
+    else output.result(known, ...memberTable(known, output));
+  });
 }
 
 async function accept(lost: readonly string[], options: NodesOptions, output: Output): Promise<void> {
@@ -41,9 +45,10 @@ async function accept(lost: readonly string[], options: NodesOptions, output: Ou
 }
 
 /** Formats the membership table, with the status of any rebalance or rolling upgrade. */
-export function memberTable({ nodes, replicas, wanted, wireVersion }: Members, { style }: Output): string[] {
+export function memberTable({ nodes, replicas, wanted, wireVersion, zones }: Members, { style }: Output): string[] {
   const rows = nodes.map((node) => [
     node.id,
+    ...(zones ? [node.zone ?? '-'] : []),
     stateCell(node, style),
     `${Math.round(node.share * 100)} %`,
     node.address,
@@ -56,7 +61,8 @@ export function memberTable({ nodes, replicas, wanted, wireVersion }: Members, {
     highest === wireVersion ? [] : [`wire version ${wireVersion} is used until every node supports version ${highest}`];
   return [
     replicasOf(replicas),
-    textTable(['node', 'state', 'keys', 'gRPC', 'release', ''], rows, style),
+    textTable(['node', ...(zones ? ['zone'] : []), 'state', 'keys', 'gRPC', 'release', ''], rows, style),
+    ...zoneLines(zones, style),
     ...going,
     ...held,
   ];

@@ -1,0 +1,114 @@
+/** Encodes the membership configuration. Without zones, the encoding is the same in every wire version. */
+import type { MembershipConfig, VoterId } from '../../core/members/membership-config.js';
+import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js';
+import { SLOTS, type ReplicaSet } from '../../core/placement/placement-table.js';
+import { zoneOf } from '../../core/placement/zones.js';
+import { NODE_NAME_LENGTH_MAX } from '../../core/register/ballot.js';
+import type { Membership, Move } from '../../core/ring.js';
+import { CodecError } from './codec-error.js';
+import {
+  flag,
+  group,
+  incarnationField,
+  list,
+  maybe,
+  messageCodec,
+  optional,
+  text,
+  uint,
+  type Field,
+} from './field-codecs.js';
+import type { FrameReader } from './frame-reader.js';
+import type { FrameWriter } from './frame-writer.js';
+
+const NODES_MAX = 1_024;
+const REPLICAS_MAX = 64;
+/** While a cluster adopts zones, its ranges end at slots and at virtual nodes. */
+const RANGES_MAX = 2 * SLOTS;
+/** Fits a 253-character host name and a port. */
+const ADDRESS_LENGTH_MAX = 260;
+
+export const voterField = group<VoterId>({ node: text(NODE_NAME_LENGTH_MAX), log: incarnationField });
+
+const nodeName = text(NODE_NAME_LENGTH_MAX);
+
+/** A map keyed by node name. It is sent as pairs because a node name may not be a safe object key. */
+function perNode<T>(field: Field<T>): Field<Readonly<{ [node: string]: T }>> {
+  const pairs = list(group<{ node: string; of: T }>({ node: nodeName, of: field }), NODES_MAX);
+  return {
+    pack: (byNode) => pairs.pack(Object.entries(byNode).map(([node, of]) => ({ node, of }))),
+    unpack: (raw) => Object.fromEntries(pairs.unpack(raw).map(({ node, of }) => [node, of])),
+  };
+}
+
+type ZoneFields = Pick<Membership, 'zones' | 'placement' | 'targetPlacement'>;
+
+const replicaSet = group<ReplicaSet>({
+  nodes: list(uint(NODES_MAX), REPLICAS_MAX),
+  ends: list(uint(0xffff_ffff), RANGES_MAX),
+});
+const table = maybe(list(replicaSet, RANGES_MAX));
+const zoneFields = group<ZoneFields>({ zones: maybe(perNode(nodeName)), placement: table, targetPlacement: table });
+
+/** Like `group`, but appends the zone fields as one more item if the membership has zones. */
+function withZoneFields<T extends Membership>(
+  fields: Parameters<typeof group<Omit<T, keyof ZoneFields>>>[0],
+): Field<T> {
+  const plain = group(fields);
+  const { length } = Object.keys(fields);
+  return {
+    pack: (value) => [...(plain.pack(value) as unknown[]), ...(value.zones ? [zoneFields.pack(value)] : [])],
+    unpack: (raw) => {
+      if (!Array.isArray(raw) || raw.length !== length + 1) return plain.unpack(raw) as T;
+      const { nodes, replicas, ...rest } = plain.unpack(raw.slice(0, length)) as T;
+      const present = Object.entries(zoneFields.unpack(raw[length])).filter(([, value]) => value !== undefined);
+      const members = { nodes, replicas, ...Object.fromEntries(present), ...rest } as T;
+      if (!isConsistent(members)) throw new CodecError('the zones or the placement table do not match the nodes');
+      return members;
+    },
+  };
+}
+
+function isConsistent({ nodes, replicas, zones, placement, targetPlacement }: Membership): boolean {
+  const isValid = (set: ReplicaSet): boolean =>
+    set.ends.length > 0 &&
+    set.nodes.length === Math.max(1, Math.min(replicas, nodes.length)) &&
+    set.nodes.every((index, at) => index < (set.nodes[at + 1] ?? nodes.length));
+  return (
+    nodes.every((node) => zoneOf(zones, node) !== undefined) &&
+    [placement, targetPlacement].every((sets) => sets === undefined || (sets.length > 0 && sets.every(isValid)))
+  );
+}
+
+const membership = withZoneFields<Membership>({ nodes: list(nodeName, NODES_MAX), replicas: uint(REPLICAS_MAX) });
+const address = text(ADDRESS_LENGTH_MAX);
+const memberAddress = group<MemberAddress>({ address, clients: address, http: address });
+const layout = withZoneFields<Layout>({
+  nodes: list(nodeName, NODES_MAX),
+  replicas: uint(REPLICAS_MAX),
+  addresses: perNode(memberAddress),
+  goal: optional(membership),
+  move: optional(group<Move>({ to: membership, isSettling: flag })),
+});
+
+export const configField = group<MembershipConfig>({
+  epoch: uint(0xffff_ffff),
+  learner: optional(voterField),
+  logs: perNode(incarnationField),
+  layout: optional(layout),
+});
+
+const handshakeField = messageCodec<{ readonly kind: 'members'; readonly members: Membership }>({
+  members: { members: membership },
+});
+
+/** Appends a membership, including any zones and placement, to a handshake. */
+export function writeZonedMembership(writer: FrameWriter, members: Membership): void {
+  const packed = handshakeField.pack({ kind: 'members', members });
+  writer.putBytes(writer.column(packed.length), packed);
+}
+
+export function readZonedMembership(reader: FrameReader): Membership {
+  const { at, length } = reader.openColumn();
+  return handshakeField.unpack(reader.getBytes(at, length)).members;
+}

@@ -1,0 +1,155 @@
+/** Adapts a placement to a join, a decommission or a new replication factor, moving as few slots as it can. */
+import type { HashRanges } from './hash-ranges.js';
+import type { Quotas } from './quotas.js';
+import { SlotGroups, type SlotGroup } from './slot-groups.js';
+import { nodesIn } from './zones.js';
+
+/** How far a node's load may be from its quota. Correcting less would only create small replica sets. */
+const TOLERANCE = 0.05;
+/** The limit on the number of replica sets, as a multiple of the node count. */
+const SETS_PER_NODE_MAX = 3;
+
+/** Gives `count` slots of a group to another replica set. */
+interface Transfer {
+  readonly group: SlotGroup;
+  readonly nodes: readonly string[];
+  readonly count: number;
+}
+
+/** Returns undefined if the result would be unbalanced or have too many replica sets. */
+export function adjustPlacement(current: HashRanges, quotas: Quotas): HashRanges | undefined {
+  const groups = SlotGroups.of(current);
+  const adjuster = new Adjuster(groups, quotas);
+  adjuster.repair();
+  const isUsable = adjuster.balance() && groups.all.length <= SETS_PER_NODE_MAX * quotas.slots.size;
+  return isUsable ? groups.toRanges() : undefined;
+}
+
+class Adjuster {
+  readonly #members: readonly string[];
+
+  constructor(
+    private readonly groups: SlotGroups,
+    private readonly quotas: Quotas,
+  ) {
+    this.#members = [...quotas.slots.keys()];
+  }
+
+  /** Gives every slot the right number of replicas, all of them members and spread over the zones. */
+  repair(): void {
+    for (let group = this.#invalidGroup(); group !== undefined; group = this.#invalidGroup()) {
+      const transfers = this.#repairsOf(group).sort((a, b) => b.count - a.count);
+      // If no repair fits the quotas, exceed them. Balancing corrects that.
+      this.#apply(this.#best(transfers) ?? { ...transfers[0]!, count: group.slots.length });
+    }
+  }
+
+  /** Moves slots from nodes above their quota to nodes below it. Returns whether all end within the tolerance. */
+  balance(): boolean {
+    const errorOf = (node: string): number => Math.abs(this.#surplusOf(node)) / this.quotas.slots.get(node)!;
+    for (;;) {
+      const worst = this.#members.reduce((a, b) => (errorOf(b) > errorOf(a) ? b : a));
+      if (errorOf(worst) <= TOLERANCE) return true;
+      const transfers = this.#correctionOf(worst);
+      if (transfers === undefined) return false;
+      for (const transfer of transfers) this.#apply(transfer);
+    }
+  }
+
+  #invalidGroup(): SlotGroup | undefined {
+    return this.groups.all.find(
+      ({ nodes }) => nodes.length !== this.quotas.replicas || this.#misplaced(nodes).length > 0,
+    );
+  }
+
+  /** Returns the ways to bring an invalid replica set one node closer to a valid one. */
+  #repairsOf(group: SlotGroup): Transfer[] {
+    const { nodes } = group;
+    const misplaced = this.#misplaced(nodes);
+    if (misplaced.length === 0 && nodes.length < this.quotas.replicas)
+      return this.#members.filter((node) => this.#fits(node, nodes)).map((node) => this.#transfer(group, null, node));
+    return (misplaced.length > 0 ? misplaced : nodes).map((node) => this.#transfer(group, node, null));
+  }
+
+  /**
+   * Returns transfers between `node` and a node whose load is off in the other direction. If the zones allow no direct
+   * transfer, a third node takes slots of one group and gives up as many of another.
+   */
+  #correctionOf(node: string): Transfer[] | undefined {
+    const opposites = this.#members.filter((other) => this.#surplusOf(other) * this.#surplusOf(node) < 0);
+    const pairs = opposites
+      .sort((a, b) => Math.abs(this.#surplusOf(b)) - Math.abs(this.#surplusOf(a)))
+      .map((other): [string, string] => (this.#surplusOf(node) > 0 ? [node, other] : [other, node]));
+    const direct = this.#best(pairs.flatMap(([from, to]) => this.#swaps(from, to)));
+    if (direct !== undefined) return [direct];
+    for (const [from, to] of pairs) {
+      const relays = this.#members.map((via) => this.#relay(from, via, to)).filter((relay) => relay !== undefined);
+      if (relays.length > 0) return relays.sort(([a], [b]) => b.count - a.count)[0];
+    }
+    return undefined;
+  }
+
+  #relay(from: string, via: string, to: string): [Transfer, Transfer] | undefined {
+    const largest = (swaps: Transfer[]): Transfer | undefined =>
+      swaps.sort((a, b) => b.group.slots.length - a.group.slots.length)[0];
+    const [first, second] = [largest(this.#swaps(from, via)), largest(this.#swaps(via, to))];
+    if (first === undefined || second === undefined) return undefined;
+    const count = Math.min(
+      first.group.slots.length,
+      second.group.slots.length,
+      this.#surplusOf(from),
+      -this.#surplusOf(to),
+    );
+    return [
+      { ...first, count },
+      { ...second, count },
+    ];
+  }
+
+  /** Returns a transfer for each replica set in which `incoming` can replace `outgoing`. */
+  #swaps(outgoing: string, incoming: string): Transfer[] {
+    return this.groups.all
+      .filter(({ nodes }) => nodes.includes(outgoing) && this.#fits(incoming, without(nodes, outgoing)))
+      .map((group) => this.#transfer(group, outgoing, incoming));
+  }
+
+  /** Returns the largest transfer that takes neither node past its quota. Its count may be zero or negative. */
+  #transfer(group: SlotGroup, outgoing: string | null, incoming: string | null): Transfer {
+    const surplus = outgoing === null ? Infinity : this.#surplusOf(outgoing);
+    const room = incoming === null ? Infinity : -this.#surplusOf(incoming);
+    const nodes = [...without(group.nodes, outgoing), ...(incoming === null ? [] : [incoming])];
+    return { group, nodes, count: Math.min(group.slots.length, surplus, room) };
+  }
+
+  /** Prefers the transfer that leaves the fewest replica sets, then the largest. */
+  #best(transfers: readonly Transfer[]): Transfer | undefined {
+    const newSetsOf = ({ group, nodes, count }: Transfer): number =>
+      Number(!this.groups.has(nodes)) - Number(count === group.slots.length);
+    return transfers
+      .filter(({ count }) => count > 0)
+      .map((transfer) => ({ ...transfer, newSets: newSetsOf(transfer) }))
+      .sort((a, b) => a.newSets - b.newSets || b.count - a.count)[0];
+  }
+
+  #apply({ group, nodes, count }: Transfer): void {
+    this.groups.add(nodes, this.groups.take(group, count));
+  }
+
+  /** Returns the replicas that have left the cluster, or whose zone has too many replicas of this set. */
+  #misplaced(nodes: readonly string[]): string[] {
+    return nodes.filter((node) => !this.quotas.slots.has(node) || !this.#fits(node, without(nodes, node)));
+  }
+
+  #fits(node: string, others: readonly string[]): boolean {
+    const { zones, perZone } = this.quotas;
+    return !others.includes(node) && nodesIn(zones[node], others, zones).length < perZone;
+  }
+
+  #surplusOf(node: string): number {
+    return this.groups.loadOf(node) - (this.quotas.slots.get(node) ?? 0);
+  }
+}
+
+function without(nodes: readonly string[], node: string | null): string[] {
+  return nodes.filter((other) => other !== node);
+}
