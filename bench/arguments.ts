@@ -190,7 +190,10 @@ function bench(): Command {
       'measure throughput during rebalancing; [rows] runs only the cases whose title contains that text',
     )
     .option('--lost-disk', 'measure the recovery time of a node that loses a disk with --keys keys')
-    .option('--growth', 'measure how throughput scales from 10,000 keys to --keys, and from three nodes to --nodes')
+    .option(
+      '--growth',
+      'compare 10,000 keys with --keys, and three nodes with --nodes (default: 9) with and without zones',
+    )
     .option(
       '--endurance <minutes>',
       'measure throughput, memory and disk use under continuous overwrites',

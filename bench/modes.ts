@@ -45,6 +45,7 @@ const MODES: Readonly<Record<string, Mode>> = {
 
 /** The options whose defaults differ in a mode. */
 export const MODE_DEFAULTS = {
+  '--growth': { nodes: 9 },
   '--peers': { seconds: 0.8, rounds: 3, warmup: 15 },
   '--scans': { keys: 1_000_000, seconds: 5, warmup: 10 },
 } as const;

@@ -20,10 +20,10 @@ export const FULCRUM_GUARANTEES: Guarantees = {
   page: 'each item linearizable',
 };
 
-export async function openCheckout(folder: string, nodes = 3): Promise<Store> {
+export async function openCheckout(folder: string, nodes = 3, zones?: readonly string[]): Promise<Store> {
   const entry = createRequire(join(folder, 'package.json')).resolve('fulcrum-kv/cluster');
   const { startCluster } = (await import(pathToFileURL(entry).href)) as typeof ClusterLibrary;
-  const cluster = await startCluster({ nodes, replicas: 3, policy: 'PC/EC' });
+  const cluster = await startCluster({ nodes, replicas: 3, policy: 'PC/EC', ...(zones && { zones }) });
   const client = await cluster.connect();
   const get = (level: 'ONE' | 'QUORUM'): Read => ({
     start: (key) => client.get(key, { level }),

@@ -40,7 +40,7 @@ export interface Comparison {
   readonly warnings: readonly string[];
 }
 
-export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout' | 'nodes'> {
+export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout' | 'nodes' | 'zones'> {
   readonly name: string;
   /** Overrides the comparison's key count for this system. */
   readonly keys?: number;

@@ -10,7 +10,8 @@ const FIGURES = {
 } as const;
 
 export interface ComparisonTarget extends ComparedCase {
-  readonly against: Pick<ComparedCase, 'side' | 'call'>;
+  /** The case to compare with. Its concurrency defaults to the target's. */
+  readonly against: Pick<ComparedCase, 'side' | 'call'> & Partial<ComparedCase>;
   /** The compared metric. `bound` is a minimum ratio for throughput, and a maximum for latency and CPU time. */
   readonly figure: keyof typeof FIGURES;
   readonly bound: number;

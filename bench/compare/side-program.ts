@@ -11,9 +11,9 @@ import type { WorkerMessage, MeasureRequest, SideOptions } from './side.js';
 import { StoreLoad } from './store-load.js';
 import type { Store } from './store.js';
 
-function open({ peer, checkout, nodes }: SideOptions): Promise<Store> {
+function open({ peer, checkout, nodes, zones }: SideOptions): Promise<Store> {
   const found = PEERS.find((one) => sideNameOf(one) === peer);
-  return found === undefined ? openCheckout(checkout, nodes) : found.open(installClient(found));
+  return found === undefined ? openCheckout(checkout, nodes, zones) : found.open(installClient(found));
 }
 
 function sendToParent(answer: WorkerMessage): void {

@@ -14,6 +14,8 @@ export interface SideOptions {
   readonly checkout: string;
   /** Number of Fulcrum nodes. Default: 3. */
   readonly nodes?: number | undefined;
+  /** The zones over which the Fulcrum nodes are spread. Default: none. */
+  readonly zones?: readonly string[] | undefined;
   readonly keys: number;
   readonly seed: number;
 }
