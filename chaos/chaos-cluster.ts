@@ -114,18 +114,20 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
    * await cluster.partition('app1 n1 | app2 n2 n3');
    * ```
    */
-  override connect(options: ConnectOptions & { readonly zone?: string | undefined } = {}): Promise<Client> {
+  override connect(options: ConnectOptions = {}): Promise<Client> {
     return super.connect(options);
   }
 
-  protected override async openClient({
-    zone,
-    ...options
-  }: ConnectOptions & { readonly zone?: string | undefined }): Promise<Client> {
-    const name = this.#partyOf(options.name, zone);
-    if (name === CLIENTS || options.nodes === undefined) return super.openClient(options);
-    await this.#links.addClient({ name, zone });
-    return connectRouted(options, (address) => this.network.route(name, address));
+  protected override async openClient(options: ConnectOptions): Promise<Client> {
+    const name = this.#partyOf(options.name, options.zone);
+    // A client that finds the cluster by `url` or `cluster` uses the shared proxies, like an outside application.
+    if (name === CLIENTS || options.nodes === undefined) {
+      return super.openClient({ ...options, zone: options.zone ?? this.network.zoneOf(CLIENTS) });
+    }
+    await this.#links.addClient({ name, zone: options.zone });
+    return connectRouted({ ...options, zone: this.network.zoneOf(name) }, (address) =>
+      this.network.route(name, address),
+    );
   }
 
   /** Returns the name of the proxies that a client uses. Unnamed clients share the proxies of their zone. */

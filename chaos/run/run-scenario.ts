@@ -99,10 +99,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
 export async function pinnedClients(cluster: SystemUnderTest): Promise<Map<string, Client>> {
   const clients = new Map<string, Client>();
   for (const { id, address, zone } of cluster.nodes) {
-    clients.set(
-      id,
-      await cluster.connect({ nodes: [address], discover: false, name: `at-${id}`, ...(zone && { zone }) }),
-    );
+    clients.set(id, await cluster.connect({ nodes: [address], discover: false, name: `at-${id}`, zone }));
   }
   return clients;
 }

@@ -1,4 +1,5 @@
 /** Applies a membership change, waits for the rebalance and updates the cluster file. */
+import { updateNetwork } from '../../../chaos/chaos-file.js';
 import { topologyAfter } from '../../../cluster/planned-topology.js';
 import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { MemberChange, Members } from '../../index.js';
@@ -22,5 +23,7 @@ export async function changeMembers(title: string, change: MemberChange, options
 export async function recordChange(change: MemberChange, { replicas }: Members, options: NodesOptions): Promise<void> {
   if (!usesClusterFile(options)) return;
   const { file, topology } = await locateCluster(options);
-  await writeClusterFile(file, topologyAfter(topology, change, replicas));
+  const cluster = await writeClusterFile(file, topologyAfter(topology, change, replicas));
+  // The simulated latency of a local cluster depends on each node's zone.
+  if (change.kind === 'zones') await updateNetwork(cluster);
 }

@@ -28,6 +28,6 @@ export function zoneLatencyLines(report: ZoneLatencyReport | undefined): string[
   if (pairs.every(([, ms]) => ms === 0)) return ['  No latency is added between zones; `up --zone-latency` sets it.'];
   return [
     `  Round trips between zones: ${pairs.map(([pair, ms]) => `${pair} ${ms} ms`).join(', ')}`,
-    `  Clients are in zone ${report.clientZone}.`,
+    `  Clients are in zone ${report.clientZone}. To read from its replicas: connect({ zone: '${report.clientZone}' })`,
   ];
 }

@@ -2,6 +2,7 @@ import test from 'ava';
 import { probeLink } from '../../../chaos/faults/path-probe.js';
 import * as chaos from '../../../chaos/index.js';
 import { ClusterProxies } from '../../../chaos/toxiproxy/cluster-proxies.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
 import { untilAnswered } from '../../integration/calls/client-helpers.js';
 
 /** Allows for timers that fire slightly early. */
@@ -52,6 +53,26 @@ test.serial('clients are in the first zone unless they choose one', async (t) =>
   t.true(performance.now() - startMs >= 61 - TOLERANCE_MS);
   await t.throwsAsync(cluster.connect({ name: 'app', zone: 'ap' }), { message: /already in zone us/ });
   await t.throwsAsync(cluster.connect({ zone: 'sa' }), { message: /no zone "sa", only eu, us, ap/ });
+});
+
+test.serial('a client reads at ONE from the replica in its zone', async (t) => {
+  const keys = Array.from({ length: 20 }, (_, index) => `key/${index}`);
+  for (const [options, node] of [
+    [{}, 'n1'],
+    [{ name: 'reader', zone: 'us' }, 'n2'],
+    [{ zone: 'ap' }, 'n3'],
+  ] as const) {
+    const client = await cluster.connect({ ...options, hedge: false });
+    const coordinatorOf = async (key: string) =>
+      (await untilAnswered(() => client.get(key, { level: 'ONE' }))).receipt.coordinator;
+    // A slow node is avoided for a while, so repeat until one round is undisturbed.
+    let used: string[] = [];
+    await waitUntil(async () => {
+      used = [...new Set(await Promise.all(keys.map(coordinatorOf)))];
+      return used.join() === node;
+    }, 60_000);
+    t.deepEqual(used, [node]);
+  }
 });
 
 test.serial('an added node gets the latency of its zone', async (t) => {

@@ -2,6 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
+import { ClusterProxies } from '../../../chaos/toxiproxy/cluster-proxies.js';
 import { connect } from '../../../src/index.js';
 import { untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
@@ -61,6 +62,15 @@ test.serial('the latency between zones is kept for later starts, and --direct sa
   t.regex((await fulcrum('up', '--detach', '--direct')).out, /No latency is added between zones.*without proxies/);
   await fulcrum('down');
   t.like(await json('up', '--detach'), { zoneLatency });
+
+  t.is((await fulcrum('zones', 'n2=c')).code, 0);
+  const { name, toxiproxy } = await json<{ name: string; toxiproxy: { url: string } }>('chaos', 'status');
+  const link = (await new ClusterProxies(toxiproxy.url, name).list()).find(({ from }) => from === 'n1');
+  t.deepEqual(
+    link?.toxics.map(({ attributes }) => attributes['latency']),
+    [30, 30],
+    'n2 has the latency of its new zone',
+  );
 });
 
 test.serial('invalid zone options are refused before anything is written', async (t) => {
