@@ -28,6 +28,8 @@ export class FakeNetwork {
   readonly log: Sent[] = [];
   /** Return false to drop the frame silently. */
   passes: (sent: Sent) => boolean = () => true;
+  /** Returns the one-way delay of a frame. */
+  delayMs: (sent: Sent) => number = () => 0;
   readonly #members = new Map<string, { readonly process: ProcessId; receiver: LinkReceiver | undefined }>();
   /** Open links, keyed by `from to`, with a sequence number that identifies each connection. */
   readonly #links = new Map<string, number>();
@@ -108,9 +110,12 @@ export class FakeNetwork {
     if (this.#links.get(link) !== opening) return;
     this.log.push(sent);
     if (!this.passes(sent)) return;
-    this.timeline.defer(() => {
+    const deliver = (): void => {
       if (this.#links.get(link) === opening) arrive();
-    });
+    };
+    const delayMs = this.delayMs(sent);
+    if (delayMs === 0) this.timeline.defer(deliver);
+    else this.timeline.setTimer(delayMs, deliver);
   }
 }
 

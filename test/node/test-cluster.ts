@@ -14,6 +14,9 @@ import { FakeNetwork, type FakeTransport } from './fake-network.js';
 import { FakeStore } from './fake-store.js';
 import { deleteOperation, putOperation, type PutOptions } from '../core/register/operations.js';
 import { Timeline, type VirtualClock } from './timeline.js';
+import { initialConfigOf } from '../../src/core/members/membership-config.js';
+import { withInitialPlacement } from '../../src/core/members/placement-steps.js';
+import type { Zones } from '../../src/core/placement/zones.js';
 
 export interface Member {
   readonly node: Node;
@@ -25,6 +28,7 @@ export interface Member {
 
 export interface ClusterOptions {
   readonly nodes?: readonly string[];
+  readonly zones?: Zones;
   readonly replicas?: number;
   readonly policy?: Policy;
   readonly cacheBytesMax?: number;
@@ -63,7 +67,7 @@ export class TestCluster {
 
   constructor(options: ClusterOptions = {}) {
     const { nodes = ['n1', 'n2', 'n3'], replicas = 3, policy = 'PC/EC' } = options;
-    this.#ring = new Ring({ nodes, replicas });
+    this.#ring = new Ring(withInitialPlacement({ nodes, replicas, zones: options.zones }));
     for (const id of nodes) this.members.set(id, this.#member(id, { nodes, replicas, policy }, options));
     for (const { node } of this.members.values()) node.start();
     this.timeline.settle();
@@ -167,7 +171,7 @@ export class TestCluster {
   #member(
     id: string,
     cluster: { nodes: readonly string[]; replicas: number; policy: Policy },
-    { cacheBytesMax = CACHE_BYTES, tombstoneGraceMs, counterfactualShare }: ClusterOptions,
+    { cacheBytesMax = CACHE_BYTES, tombstoneGraceMs, counterfactualShare, zones }: ClusterOptions,
   ): Member {
     const self = { node: id, incarnation: (this.members.size + 1).toString(16).repeat(16) };
     const store = new FakeStore(this.timeline);
@@ -186,7 +190,10 @@ export class TestCluster {
       noteCodec,
       followCodec: replicationCodec,
       recordCodec,
-      memory: decodeMetadata([], cluster.policy),
+      memory: {
+        ...decodeMetadata([], cluster.policy),
+        seats: initialConfigOf({ ...cluster, zones, addresses: addressesOf(cluster.nodes) }),
+      },
       isWhole: true,
       onRemoved: () => undefined,
       onFatal: (error) => fatal.push(error),

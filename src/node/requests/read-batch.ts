@@ -15,9 +15,7 @@ import { bitOf, RequestBatch, type Row } from './request-batch.js';
 import { serverMicros, type CoordinatorContext } from './coordinator-context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/value-reply.js';
-
-/** Round-trip times are compared in steps of this size, so that noise does not send all reads to one peer. */
-const DISTANCE_STEP_MS = 20;
+import { nearestFirst, quorumDistanceMs } from './zone-distance.js';
 
 interface ReadRow extends Row<GetRequest> {
   /** The local durable record. */
@@ -51,7 +49,8 @@ export class ReadBatch extends RequestBatch<ReadRow> {
   }
 
   protected override get attemptTimeoutMs(): number {
-    return READ_SPREAD_AFTER_MS * (this.asksAll ? SECOND_BATCH_TIMEOUT_FACTOR : 1);
+    const distanceMs = quorumDistanceMs(this.context, this.rows[0]!.pending.homes, this.plan.required);
+    return distanceMs + READ_SPREAD_AFTER_MS * (this.asksAll ? SECOND_BATCH_TIMEOUT_FACTOR : 1);
   }
 
   protected override slow(row: ReadRow): void {
@@ -84,7 +83,7 @@ export class ReadBatch extends RequestBatch<ReadRow> {
     const first = Math.floor(random.unit() * others.length);
     const asked = new Map<string, ReadRow[]>();
     // Start at a random peer, so that ties spread the load.
-    for (let left = this.#nearestFirst([...others.slice(first), ...others.slice(0, first)]); ;) {
+    for (let left = nearestFirst(this.context, [...others.slice(first), ...others.slice(0, first)]); ;) {
       const warm = this.#mostUseful(left.filter((id) => !links.isCold(id)));
       const [peer, rows] = warm[1].length > 0 ? warm : this.#mostUseful(left.filter((id) => links.isCold(id)));
       if (rows.length === 0) break;
@@ -100,15 +99,6 @@ export class ReadBatch extends RequestBatch<ReadRow> {
       }));
       return (id, epochs) => ({ kind: 'compare', id, bulk: false, epochs, messages });
     });
-  }
-
-  /** In a cluster with zones, orders the peers by round-trip time. Peers at a similar distance keep their order. */
-  #nearestFirst(peers: string[]): string[] {
-    const { ring, links } = this.context;
-    if (ring.zones === undefined) return peers;
-    const distanceOf = (id: string): number =>
-      Math.floor((links.clocks.measured(id)?.roundTripMs ?? 0) / DISTANCE_STEP_MS);
-    return peers.sort((a, b) => distanceOf(a) - distanceOf(b));
   }
 
   /** Returns the peer that can serve the most reads that still need another replica, together with those reads. */

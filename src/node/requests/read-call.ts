@@ -21,6 +21,7 @@ import {
 } from './coordinator-context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/value-reply.js';
+import { nearestFirst, quorumDistanceMs } from './zone-distance.js';
 
 const READING = 1;
 const REPAIRING = 2;
@@ -77,14 +78,18 @@ export class ReadCall implements ReplySink, Ticking {
   #ask(count: number): void {
     const { links, clock, ring } = this.#context;
     if (!ring.isAt(this.#pending.key, this.#pending.homes)) return this.#end(refusals.unavailable(this.#shortfall()));
-    const targets = this.#read.unasked
-      .filter((id) => links.canSend(id))
+    const usable = this.#read.unasked.filter((id) => links.canSend(id));
+    const targets = nearestFirst(this.#context, usable)
       .sort((a, b) => Number(links.reachable(b)) - Number(links.reachable(a)))
       .slice(0, count);
     this.#read.ask(targets);
-    this.#spreadAtMs = count === Infinity ? Infinity : clock.monotonicMs() + READ_SPREAD_AFTER_MS;
+    this.#spreadAtMs = count === Infinity ? Infinity : clock.monotonicMs() + this.#distanceMs + READ_SPREAD_AFTER_MS;
     links.request(targets, { kind: 'read', key: this.#pending.key, known: this.#read.known }, this, READING);
     if (targets.length < count) this.#giveUpOnUnreachable();
+  }
+
+  get #distanceMs(): number {
+    return quorumDistanceMs(this.#context, this.#pending.homes, this.#plan.required);
   }
 
   /** Treats all replicas that could not be queried as unreachable. */
@@ -119,7 +124,7 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   #repair(ballot: Ballot, state: State): void {
-    this.#prepareAtMs = this.#context.clock.monotonicMs() + READ_REPAIR_WAIT_MS;
+    this.#prepareAtMs = this.#context.clock.monotonicMs() + this.#distanceMs + READ_REPAIR_WAIT_MS;
     const { key, homes } = this.#pending;
     sendToReplicas(this.#context, homes, repairAccept(this.#context.clock, key, ballot, state), this, REPAIRING);
   }
