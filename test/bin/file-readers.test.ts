@@ -99,7 +99,12 @@ test('spacing, comments and line ends do not change a scenario', (t) => {
   const space = fc.constantFrom(' ', '\t', '   ', '\u00a0');
   const end = fc.constantFrom('\n', '\r\n', '\r', ' # why\r\n', ' \n');
   const holds = fc.property(fc.array(step, { minLength: 1 }), space, end, (steps, gap, ending) => {
-    const lines = ['title T', 'workload register', ...steps.map(([second, action]) => `at ${second}s ${action}`)];
+    const lines = [
+      'title T',
+      'zones ZONE',
+      'workload register',
+      ...steps.map(([second, action]) => `at ${second}s ${action}`),
+    ];
     const scenario = parseScenario('s', lines.map((line) => line.replaceAll(' ', gap) + ending).join(''));
     t.is(scenario.steps.length, steps.length);
     t.deepEqual(scenario, parseScenario('s', lines.join('\n')));

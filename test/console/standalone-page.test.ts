@@ -159,6 +159,7 @@ withBrowser(
     const { page, problems } = await open(t, {}, ['--nodes', cluster.nodes[0]!.address]);
     await page.locator('[data-node=n1]').click();
     await shows(page, '#picked', '127.0.0.1');
+    t.is(await page.locator('[data-zone]').count(), 3);
     t.is(await page.getByRole('button', { name: /Kill|Pause|Isolate|Delay|Cut link|Heal|tour/ }).count(), 0);
     await page.locator('[data-policy="PC/EL"]').click();
     await press(page, 'Change policy');

@@ -92,8 +92,6 @@ function membersIn({ nodes, members }: NodeReport): ConsoleNode[] {
     }));
 }
 
-function zoneEntries({
-  zones = {},
-}: Membership & { readonly zones?: Readonly<Record<string, string>> | undefined }): [node: string, zone: string][] {
+function zoneEntries({ zones = {} }: Membership): [node: string, zone: string][] {
   return Object.entries(zones);
 }
