@@ -190,10 +190,7 @@ function bench(): Command {
       'measure throughput during rebalancing; [rows] runs only the cases whose title contains that text',
     )
     .option('--lost-disk', 'measure the recovery time of a node that loses a disk with --keys keys')
-    .option(
-      '--growth',
-      'compare 10,000 keys with --keys, and three nodes with --nodes (default: 9) with and without zones',
-    )
+    .option('--growth', 'compare 10,000 keys with --keys, and three nodes with --nodes (zoned and not)')
     .option(
       '--endurance <minutes>',
       'measure throughput, memory and disk use under continuous overwrites',

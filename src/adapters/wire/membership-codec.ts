@@ -61,7 +61,9 @@ function withZoneFields<T extends Membership>(
     unpack: (raw) => {
       if (!Array.isArray(raw) || raw.length !== length + 1) return plain.unpack(raw) as T;
       const { nodes, replicas, ...rest } = plain.unpack(raw.slice(0, length)) as T;
-      const present = Object.entries(zoneFields.unpack(raw[length])).filter(([, value]) => value !== undefined);
+      const present = Object.entries<unknown>(zoneFields.unpack(raw[length])).filter(
+        ([, value]) => value !== undefined,
+      );
       const members = { nodes, replicas, ...Object.fromEntries(present), ...rest } as T;
       if (!isConsistent(members)) throw new CodecError('the zones or the placement table do not match the nodes');
       return members;

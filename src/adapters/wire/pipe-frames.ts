@@ -170,7 +170,10 @@ function readNodeHello(reader: FrameReader): Hello {
   for (let i = 0; i < count; i += 2) nodes.push({ id: readNodeName(reader), address: reader.text(ADDRESS_BYTES_MAX) });
   const members = { replicas, nodes, move: readMove(reader), membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER) };
   const hello = { cluster, process, policy, policyEpoch, ...members, clock: reader.uint(BALLOT_TIME_MAX), wireVersion };
-  if (reader.isAtEnd) return hello;
+  return reader.isAtEnd ? hello : withOptionalFields(reader, hello);
+}
+
+function withOptionalFields(reader: FrameReader, hello: Hello): Hello {
   const lost = readNodeNames(reader);
   if (reader.isAtEnd) return { ...hello, lost };
   const { zones, placement } = readZonedMembership(reader);

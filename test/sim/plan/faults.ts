@@ -122,11 +122,9 @@ function begin(
       return;
     case 'jump':
     case 'drift':
-      skewClock(cluster, fault, say);
-      return;
+      return skewClock(cluster, fault, say);
     case 'zones':
-      changeZones(cluster, fault, say, isHealed);
-      return;
+      return changeZones(cluster, fault, say, isHealed);
     case 'member':
     case 'collect':
     case 'policy':
