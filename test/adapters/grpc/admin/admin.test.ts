@@ -132,7 +132,7 @@ test('connected clients are notified when the cluster information changes', asyn
   t.pass();
 });
 
-test('ChangeMembers accepts all four actions and explains invalid requests', async (t) => {
+test('ChangeMembers accepts its actions and explains invalid requests', async (t) => {
   const wire = await startWire();
   const caller = new AdminCaller(wire);
   const at = { address: '127.0.0.1:1', clients: '127.0.0.1:2', http: '127.0.0.1:3' };
@@ -151,7 +151,7 @@ test('ChangeMembers accepts all four actions and explains invalid requests', asy
     [{ action: 'ADD', node: 'n4' }, /the addresses of n4 must be host:port, not none/],
     [{ action: 'ADD', node: 'n4', at: { ...at, http: 'nowhere' } }, /host:port, not nowhere/],
     [{ action: 'REPLICAS' }, /replication factor must be at least 1/],
-    [{}, /action must be ADD, REMOVE, REPLICAS or ACCEPT_LOSS/],
+    [{}, /action must be ADD, REMOVE, REPLICAS, ZONES or ACCEPT_LOSS/],
     [{ action: 'ACCEPT_LOSS' }, /ACCEPT_LOSS requires at least one node name/],
     [{ action: 'ADD', node: 'eve', at }, /The membership is unchanged: eve may not/],
   ] as const;
