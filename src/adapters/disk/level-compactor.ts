@@ -24,6 +24,8 @@ const PERIOD_MS = 2_000;
 const PAUSE_FACTOR = 3;
 /** The time between passes, as a multiple of the time that the last pass spent on ranges where it freed nothing. */
 const REST_FACTOR = { afterDeletions: 30, afterWrites: 200 };
+/** Limits the time between passes, because a stall of the process during a pass also counts as time spent. */
+const REST_PERIODS_PER_RANGE_MAX = 15;
 const HEAVY_DELETIONS = 100;
 const RETRY_MS = 60_000;
 
@@ -54,6 +56,8 @@ export class LevelCompactor {
   /** Starts as true, because an earlier process may have left garbage. */
   #hasChanged = true;
   #deletions = 0;
+  /** The number of ranges in the last pass. */
+  #ranges = 0;
 
   constructor(deps: CompactorDeps) {
     this.#deps = deps;
@@ -77,7 +81,8 @@ export class LevelCompactor {
     let [endedMs, overheadMs] = [0, 0];
     while (await this.#pause(periodMs)) {
       const rest = this.#deletions >= HEAVY_DELETIONS ? REST_FACTOR.afterDeletions : REST_FACTOR.afterWrites;
-      if (!this.#hasChanged || performance.now() < endedMs + rest * overheadMs) continue;
+      const restMs = Math.min(rest * overheadMs, REST_PERIODS_PER_RANGE_MAX * periodMs * this.#ranges);
+      if (!this.#hasChanged || performance.now() < endedMs + restMs) continue;
       this.#hasChanged = false;
       this.#deletions = 0;
       try {
@@ -96,6 +101,7 @@ export class LevelCompactor {
   async #pass(): Promise<number> {
     const { database } = this.#deps;
     const ranges = splitIntoRanges(database, RANGE_BYTES);
+    this.#ranges = ranges.length;
     const sampleBytes = Math.max(RANGE_SAMPLE_BYTES_MIN, PASS_SAMPLE_BYTES / ranges.length);
     let overheadMs = 0;
     for (const range of ranges) {

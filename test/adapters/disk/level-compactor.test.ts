@@ -81,6 +81,17 @@ for (const [change, text] of [
   });
 }
 
+test.serial('a stall of the process during one pass does not postpone the next pass for minutes', async (t) => {
+  const { store, reclaimed } = await openCompacting(await filledFolder(t));
+  // The compactor's timer fires first, so its first pass is running when the process stalls.
+  await new Promise((resolve) => setTimeout(resolve, 1));
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+  await read(store, KEYS);
+  await writeAll(store, KEYS, () => textRecord('small'));
+  await until(t, () => reclaimed.length > 0);
+  await store.close();
+});
+
 test('garbage left by an earlier process is freed without a new write', async (t) => {
   const folder = await filledFolder(t, true);
   const { store, reclaimed } = await openCompacting(folder);
