@@ -50,7 +50,7 @@ test('validation reports all problems, each with its line and the expected value
   t.is(found.length, 5, found.join('\n'));
   t.regex(found[0]!, /^line 2: "name" must be .*letters, digits.* such as "shop", not "my shop"$/);
   t.regex(found[1]!, /^line 3: "policy" must be .*one of PC\/EC, PC\/EL, PA\/EC, PA\/EL, not "strong"$/);
-  t.regex(found[2]!, /^line 5: "nodes\[0\]\.adress" is not known; the fields here are id, address, http/);
+  t.regex(found[2]!, /^line 5: "nodes\[0\]\.adress" is not known; the fields here are id, zone, address, http/);
   t.regex(found[3]!, /^line 5: "nodes\[0\]\.address" is missing: host:port for gRPC.*such as "10\.0\.0\.1:7401"$/);
   t.regex(found[4]!, /^line 8: "nodes\[1\]\.address" must be host:port for gRPC.*not "db2"$/);
 });

@@ -9,6 +9,8 @@ export interface Schema {
   readonly examples?: readonly unknown[];
   /** For documentation only: the validator does not apply defaults. */
   readonly default?: unknown;
+  /** For editors only: the parser checks these constraints itself, to name the node at fault. */
+  readonly anyOf?: readonly object[];
   readonly enum?: readonly unknown[];
   readonly pattern?: string;
   readonly minLength?: number;

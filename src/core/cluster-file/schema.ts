@@ -149,6 +149,7 @@ export const CLUSTER_SCHEMA: Schema = {
       minItems: 1,
       maxItems: NODES_MAX,
       items: NODE,
+      anyOf: [{ items: { required: ['zone'] } }, { items: { not: { required: ['zone'] } } }],
       description: `a list of 1 to ${NODES_MAX} nodes`,
     },
     tls: TLS,

@@ -165,7 +165,7 @@ function isFatal(problem: Problem): boolean {
   return problem.isUnknownField !== true;
 }
 
-/** Checks the cross-field constraints that JSON Schema cannot express. */
+/** Checks the cross-field constraints, which the schema validator does not cover. */
 function* contradictionsIn({ replicas = 1, nodes }: RawTopology): Generator<Problem> {
   if (replicas > nodes.length) {
     const text = `"replicas": ${replicas} replicas need at least ${replicas} nodes, and there are ${nodes.length}`;
