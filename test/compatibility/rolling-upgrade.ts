@@ -10,6 +10,7 @@ import { localTopology } from '../../cluster/planned-topology.js';
 import { writeClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { wholeNumber } from '../../src/bin/arguments.js';
 import { messageOf } from '../../src/core/errors.js';
+import type { Client } from '../../src/index.js';
 import { buildRelease, CURRENT, Release, terminate } from './release.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import { checkOldReleaseWithZones } from './zones-and-old-release.js';
@@ -57,6 +58,12 @@ function progress(text: string): void {
   process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${text}\n`);
 }
 
+/** The scans of the 0.1.0 SDK do not wait for a reconnect, so docs/upgrade.md tells the operator to wait. */
+async function waitForReconnect(client: Client): Promise<void> {
+  if (!(await waitUntil(() => client.metrics().nodes.every(({ connected }) => connected), READY_TIMEOUT_MS)))
+    throw new Error('The old SDK did not reconnect to every node.');
+}
+
 async function upgradeAndRollBack(old: Release, folder: string, operations: number): Promise<Record<string, number>> {
   const ports = await randomFreePorts(2 * IDS.length);
   const topology = localTopology({ name: 'upgrade', ports: { grpc: ports, http: ports.slice(IDS.length) } });
@@ -75,6 +82,7 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
     for (const [index, { id, release }] of steps.entries()) {
       progress(`${index + 1}/${steps.length} ${release === old ? 'rolling back' : 'upgrading'} ${id}`);
       await cluster.restart([id], release);
+      await waitForReconnect(oldClient);
       await load.advance(operations);
     }
     await load.finish();

@@ -105,6 +105,11 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     return this.#open;
   }
 
+  /** Whether the connection is closed and the next connection attempt may succeed. */
+  get isReconnecting(): boolean {
+    return !this.#open && !this.#stopped && !isAuthFailure(this.problem);
+  }
+
   /** Whether the first connection attempt is still running and has had to wait for a DNS look-up. */
   get isDelayedByLookup(): boolean {
     return !this.tried && this.#connection?.neededLookup === true;

@@ -2,7 +2,7 @@
  * Lists the cluster's keys in order by merging the key lists of enough nodes to cover every replica set. The client does
  * this itself only if no node can coordinate the scan.
  */
-import { LIST_GRACE_MS, LIST_BATCH_MAX } from '../../core/defaults.js';
+import { LIST_GRACE_MS, LIST_BATCH_MAX, PIPE_RECONNECT_MAX_MS } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
 import { requiredReplicas, type Level } from '../../core/level.js';
@@ -33,6 +33,9 @@ interface Bounds {
 
 /** How long to wait for a membership change to propagate before retrying. */
 const MEMBERSHIP_RETRY_MS = 20;
+/** How long to wait for a needed node to reconnect: the longest backoff plus one connection attempt. */
+const RECONNECT_WAIT_MS = 2 * PIPE_RECONNECT_MAX_MS;
+const RECONNECT_POLL_MS = 50;
 
 /** An incremental listing of a key range: `feed` fetches pages from the nodes, and `take` returns the merged keys. */
 export class KeyListing {
@@ -42,6 +45,8 @@ export class KeyListing {
   #merge!: ScanMerge;
   /** The nodes that are no longer asked for keys, each with the error that excluded it. */
   #problems!: Map<string, Error>;
+  /** The excluded nodes to which the client had no connection at the time. */
+  readonly #disconnected = new Set<string>();
   /** The version of the cluster membership under which the nodes' key lists are being merged. */
   #epoch!: number;
   /** True if a node reported another membership epoch, so its pages cannot be merged with the others. */
@@ -89,7 +94,8 @@ export class KeyListing {
     const isShort = !this.#isOutdated && this.#uncovered([]) !== undefined;
     // Too few nodes are left to cover all keys. Before giving up, retry the nodes that failed earlier and may have
     // recovered.
-    if (isShort && !wereAllThere && this.parts.engine.now() < deadlineMs) {
+    const shouldRetry = isShort && ((await this.#waitForReconnect({ deadlineMs, signal })) || !wereAllThere);
+    if (shouldRetry && this.parts.engine.now() < deadlineMs) {
       this.#begin(this.#merge.through);
       await this.#refillBuffers(limit, { deadlineMs, signal });
     }
@@ -108,6 +114,30 @@ export class KeyListing {
     if (this.#aborted !== undefined) throw this.#aborted;
   }
 
+  /**
+   * Waits for disconnected nodes that the listing needs. In a rolling restart, the client may still be backing off from
+   * a node that runs again when the next node stops. Returns whether another try can have a different result.
+   */
+  async #waitForReconnect({ deadlineMs, signal }: Bounds): Promise<boolean> {
+    const { engine } = this.parts;
+    const isReconnecting = (node: string): boolean => this.#pipes.get(node)?.isReconnecting === true;
+    const failed = [...this.#problems.keys()].filter((node) => !this.#disconnected.has(node));
+    const isCoveredWithout = (nodes: readonly string[]): boolean =>
+      uncovered(this.#homeSets, new Set([...failed, ...nodes]), this.level) === undefined;
+    if (!isCoveredWithout([])) return false;
+    // Leave half of the remaining time for the next try.
+    const untilMs = engine.now() + Math.min(RECONNECT_WAIT_MS, (deadlineMs - engine.now()) / 2);
+    while (signal?.aborted !== true && !isCoveredWithout([...this.#disconnected].filter(isReconnecting))) {
+      if (engine.now() + RECONNECT_POLL_MS > untilMs) return false;
+      await this.#sleep(RECONNECT_POLL_MS);
+    }
+    return true;
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.parts.clock.setTimer(ms, resolve));
+  }
+
   /** Starts or restarts merging the key lists of the current cluster members, resuming after the key `through`. */
   #begin(through?: string): void {
     if (through !== undefined) {
@@ -118,6 +148,7 @@ export class KeyListing {
     const { ring } = nodes;
     this.#epoch = nodes.membersEpoch;
     this.#isOutdated = false;
+    this.#disconnected.clear();
     this.#pipes = new Map(nodes.members.map(({ id, pipe }) => [id, pipe]));
     this.#homeSets = ring.callersHomes;
     this.#merge = new ScanMerge([...this.#pipes.keys()], this.#range, (key) => ring.homeReplicas(key), this.options);
@@ -128,7 +159,7 @@ export class KeyListing {
   /** Restarts after a membership change. Keys that were fetched but not consumed are fetched again. */
   async #restartWithNewMembers(deadlineMs: number): Promise<void> {
     if (this.parts.engine.now() >= deadlineMs) throw stillChanging();
-    await new Promise<void>((resolve) => this.parts.clock.setTimer(MEMBERSHIP_RETRY_MS, resolve));
+    await this.#sleep(MEMBERSHIP_RETRY_MS);
     this.#begin(this.#merge.through);
     this.#leaveOutUnreachable();
   }
@@ -213,6 +244,7 @@ export class KeyListing {
   #lose(node: string, problem: Error): void {
     if (this.#problems.has(node)) return;
     this.#problems.set(node, problem);
+    if (this.#pipes.get(node)?.isReconnecting === true) this.#disconnected.add(node);
     this.#merge.lose(node);
   }
 }
