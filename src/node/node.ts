@@ -65,7 +65,6 @@ export class Node implements Kv, NodeClock, RequestOwner {
   #users = NO_USER_REGISTRY;
   #forwarded = 0;
   #stopped: Promise<void> | undefined;
-  #drained: (() => void) | undefined;
 
   /** Creates the components in dependency order. Later components subscribe to the events of earlier ones. */
   constructor(options: NodeOptions) {
@@ -284,11 +283,8 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#membership.mover.stop();
     this.#background.stop();
     this.live.stop();
-    if (this.#admission.requests > 0) {
-      await new Promise<void>((resolve) => {
-        this.#drained = resolve;
-      });
-    }
+    // A reply can start an internal request, so check again after each wait.
+    while (this.#admission.requests > 0) await this.#admission.nextIdle();
     await new Promise<void>((resolve) => {
       this.#context.replica.whenIdle(resolve);
     });
@@ -316,7 +312,6 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#scans.page(request, (reply) => {
       this.#admission.release(0, connection);
       done(reply);
-      if (this.#stopping && this.#admission.requests === 0) this.#drained?.();
     });
   }
 
@@ -371,7 +366,6 @@ export class Node implements Kv, NodeClock, RequestOwner {
     }
     done(reply);
     this.live.answered(pending, reply);
-    if (this.#stopping && this.#admission.requests === 0) this.#drained?.();
   }
 
   #levelOf(request: GetRequest | MutateRequest): Level {

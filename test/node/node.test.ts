@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
 import { NO_BALLOT, sameBallot } from '../../src/core/register/ballot.js';
 import { CLOCK_BOUND_MS, IN_FLIGHT_REQUESTS_MAX } from '../../src/core/defaults.js';
@@ -6,6 +7,7 @@ import { makeOperation } from '../../src/core/register/operation.js';
 import type { ListReply, Reply } from '../../src/core/request.js';
 import { bytes, CLIENT, putOperation, text } from '../core/register/operations.js';
 import { TestCluster } from './test-cluster.js';
+import type { Node } from '../../src/node/node.js';
 
 const five = { nodes: ['n1', 'n2', 'n3', 'n4', 'n5'], replicas: 3 } as const;
 
@@ -195,6 +197,26 @@ test('the local read fast path matches the normal path, and declines reads that 
   const { requests } = node.stats();
   t.is(requests.find(({ operation }) => operation === 'get')?.count, 2);
 });
+
+const RANGE = { from: 'a', to: 'z', reverse: false, limit: 10, timeoutMs: 1_000 };
+const LISTINGS: Record<string, (node: Node, done: () => void) => void> = {
+  'key listing': (node, done) => node.execute({ kind: 'list', ...RANGE }, done),
+  'conflict listing': (node, done) => node.conflicts('', 10, done),
+};
+
+for (const [name, start] of Object.entries(LISTINGS)) {
+  test(`a node stops once its last request, a ${name}, is answered`, async (t) => {
+    const cluster = new TestCluster();
+    const { node } = cluster.of('n1');
+    const events: string[] = [];
+    start(node, () => events.push('answered'));
+    t.is(node.stats().inFlightRequests, 1);
+    void node.stop().then(() => events.push('stopped'));
+    cluster.timeline.settle();
+    await setImmediate();
+    t.deepEqual(events, ['answered', 'stopped']);
+  });
+}
 
 test('a stopping node finishes in-flight requests, rejects new ones and waits for disk writes', async (t) => {
   const cluster = new TestCluster();

@@ -17,6 +17,7 @@ export class Admission {
   requests = 0;
   bytes = 0;
   readonly #accounts = new Map<string, Account>();
+  readonly #idleWaiters: (() => void)[] = [];
 
   constructor(
     private readonly requestsMax = IN_FLIGHT_REQUESTS_MAX,
@@ -45,6 +46,12 @@ export class Admission {
 
   release(bytes: number, connection = ''): void {
     this.#count(connection, -1, -bytes);
+    if (this.requests === 0) while (this.#idleWaiters.length > 0) this.#idleWaiters.pop()!();
+  }
+
+  /** Resolves when a release next leaves no request in flight. */
+  nextIdle(): Promise<void> {
+    return new Promise((resolve) => this.#idleWaiters.push(resolve));
   }
 
   #count(connection: string, requests: number, bytes: number): void {
