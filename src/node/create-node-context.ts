@@ -15,6 +15,7 @@ import { OwnerWriteBatch } from './requests/owner-write-batch.js';
 import { PrepareQuorums } from './requests/prepare-quorums.js';
 import { RequestBatcher } from './requests/request-batch.js';
 import { CallsInProgress, type CoordinatorContext } from './requests/coordinator-context.js';
+import { UncommittedWrites } from './requests/uncommitted-writes.js';
 
 export function createNodeContext(
   options: NodeOptions,
@@ -41,6 +42,7 @@ export function createNodeContext(
     shapes: new ReceiptShapes(stand.policy, self.node, stand.settled),
     attemptTimeoutMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
     counters: { ownerRounds: 0, slowRounds: 0 },
+    uncommitted: new UncommittedWrites(),
     ownerWrites: new RequestBatcher((_, bulk) => new OwnerWriteBatch(context, bulk)),
     timed: () => undefined,
   };

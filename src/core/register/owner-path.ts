@@ -15,6 +15,7 @@ import { applyOperations, type Decided } from './mutation.js';
 import type { Operation } from './operation.js';
 import { highest, type ReplicaRecord } from './register.js';
 import type { State } from './state.js';
+import type { Version } from './version.js';
 
 /** The inputs that replicas need to compute the same state as the coordinator. Sent once per batch of writes. */
 export interface FollowContext {
@@ -47,13 +48,19 @@ export interface OwnerTerms {
   readonly operation: Operation;
   /** The latest ballot that the caller's session has seen for the key. The write's ballot must be higher. */
   readonly above?: Ballot | undefined;
+  /** The ballot of an earlier owner write that awaits a majority. The new write must build on it (rule 6f). */
+  readonly uncommitted?: Ballot | undefined;
 }
 
 /** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */
-export function ownerBallot(record: ReplicaRecord, { self, operation, above }: OwnerTerms): Ballot | undefined {
+export function ownerBallot(
+  record: ReplicaRecord,
+  { self, operation, above, uncommitted }: OwnerTerms,
+): Ballot | undefined {
   const { state, accepted } = record;
   if (state === null || state.blind || state.owner === null || !sameProcess(state.owner, self)) return undefined;
   if (above !== undefined && compareBallots(accepted, above) < 0) return undefined;
+  if (uncommitted !== undefined && !buildsOn(accepted, uncommitted)) return undefined;
   const ballot = nextBallot(record);
   if (ballot === undefined) return undefined;
   // This write may also be sent as last-writer-wins, with its id as the ballot. Require a higher ballot here, or that
@@ -76,6 +83,19 @@ export function follow(record: ReplicaRecord, operation: Operation, context: Fol
   if (state === base || (outcome?.kind !== 'applied' && outcome?.kind !== 'mismatch')) return undefined;
   const maxOpTime = Math.max(record.maxOpTime, operation.id.time, state.windowFloor);
   return { record: { promised: ballot, accepted: ballot, state, maxOpTime }, outcome };
+}
+
+/**
+ * Whether the state proves that it derives from the owner write that created `version`, even if that write has left the
+ * operation window (rule 6f). False means unknown.
+ */
+export function includesOwnerWrite(state: State, version: Version): boolean {
+  return buildsOn(state.version, version) || state.window.entries().some((entry) => buildsOn(entry.version, version));
+}
+
+/** Whether `later` equals `earlier` or follows it in one chain of successor ballots, which a single owner writes. */
+function buildsOn(later: Ballot | Version, earlier: Ballot | Version): boolean {
+  return later.time === earlier.time && later.incarnation === earlier.incarnation && later.sub >= earlier.sub;
 }
 
 /** Returns the successor of the accepted ballot, or undefined if a higher ballot was promised. */

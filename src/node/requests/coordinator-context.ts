@@ -18,6 +18,7 @@ import type { KeyQueue } from './key-queue.js';
 import type { PendingRequest } from './pending-request.js';
 import type { PrepareQuorums } from './prepare-quorums.js';
 import type { SampledWrite, WriteToTime } from './sampled-write.js';
+import type { UncommittedWrites } from './uncommitted-writes.js';
 
 export interface CoordinatorContext {
   readonly self: ProcessId;
@@ -40,6 +41,7 @@ export interface CoordinatorContext {
      */
     take(pending: PendingRequest<MutateRequest>): boolean;
   };
+  readonly uncommitted: UncommittedWrites;
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
   timed: (write: WriteToTime) => SampledWrite | undefined;
   /** Returns the timeout for one attempt, which grows with this node's in-flight load. */

@@ -3,10 +3,15 @@
  * queue up in the meantime are combined into one round (docs/protocol.md rule 13).
  */
 import { TransientMap } from '../../core/transient-map.js';
+import type { Proposer } from '../../core/register/proposer.js';
 
 export interface QueuedCall {
   /** Whether the call has finished or timed out. The queue skips such calls. */
   readonly hasEnded: boolean;
+  /** Whether the call retries owner writes. Such calls go ahead of all other waiting calls (rule 6f). */
+  readonly isRetry?: boolean;
+  /** Called on a waiting retry when another round has chosen a state, which may already include its writes. */
+  onChosen?(homes: readonly string[], proposer: Proposer): void;
   /** Starts the call when it reaches the head of the queue. It must call {@link KeyQueue.leave} when it ends. */
   enter(): void;
   /** Merges another call's operations into this call. Returns false if they cannot be combined. */
@@ -28,9 +33,19 @@ export class KeyQueue {
     const queue = this.#queues.get(key);
     if (queue === undefined) {
       this.#queues.set(key, { waiting: [] });
-      call.enter();
-    } else if (!(queue.waiting.findLast((waiting) => !waiting.hasEnded)?.absorb(call) ?? false))
-      queue.waiting.push(call);
+      return call.enter();
+    }
+    const { waiting } = queue;
+    const place = call.isRetry === true ? waiting.findLastIndex(({ isRetry }) => isRetry) + 1 : waiting.length;
+    const before = waiting.findLast((other, index) => index < place && !other.hasEnded);
+    if (before?.absorb(call) !== true) waiting.splice(place, 0, call);
+  }
+
+  /** Shows the result of a successful round to the key's waiting retries. */
+  chosen(key: string, homes: readonly string[], proposer: Proposer): void {
+    const waiting = this.#queues.get(key)?.waiting;
+    if (waiting?.[0]?.isRetry !== true) return;
+    for (const call of waiting.filter(({ isRetry }) => isRetry)) call.onChosen?.(homes, proposer);
   }
 
   /** Releases the key and starts the next waiting call. */

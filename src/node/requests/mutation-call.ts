@@ -10,6 +10,7 @@ import * as refusals from '../../core/refusals.js';
 import type { QueuedCall } from './key-queue.js';
 import { catchUp, SlowPath } from './slow-path.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
+import { includesOwnerWrite } from '../../core/register/owner-path.js';
 
 /** One of the write requests that are combined into a single consensus round. */
 interface Member {
@@ -21,9 +22,12 @@ interface Member {
   readonly degraded: boolean;
   /** Whether an earlier attempt on this node may have applied the write. */
   readonly mayHaveApplied: boolean;
+  /** The outcome that the owner path computed, if the write failed to get a majority there. */
+  readonly ownerOutcome?: Decided;
 }
 
 export class MutationCall implements QueuedCall, Ticking {
+  readonly isRetry: boolean;
   readonly #context: CoordinatorContext;
   readonly #key: string;
   readonly #homes: readonly string[];
@@ -36,6 +40,7 @@ export class MutationCall implements QueuedCall, Ticking {
     this.#key = member.pending.key;
     this.#homes = member.pending.homes;
     this.#members = [member];
+    this.isRetry = member.ownerOutcome !== undefined;
   }
 
   get hasEnded(): boolean {
@@ -61,11 +66,23 @@ export class MutationCall implements QueuedCall, Ticking {
   absorb(other: QueuedCall): boolean {
     // A rebalance may have moved the key between the two calls, and replica bitmasks depend on the replica list.
     if (!(other instanceof MutationCall) || other.#homes !== this.#homes) return false;
+    if (other.isRetry !== this.isRetry) return false;
     if (this.#members.length + other.#members.length > COMBINED_OPERATIONS_MAX) return false;
     this.#members = [...this.#members, ...other.#members];
     other.#members = [];
     this.#context.calls.ends(other);
     return true;
+  }
+
+  /** Answers the writes that the chosen state includes. A write at ALL runs its own round, to reach every replica. */
+  onChosen(homes: readonly string[], proposer: Proposer): void {
+    if (homes !== this.#homes) return;
+    for (const member of this.#members) {
+      const outcome = member.pending.level === 'ALL' ? undefined : includedOutcome(member, proposer);
+      if (outcome !== undefined)
+        member.pending.answer(this.#applied(proposer, member, outcome, proposer.acknowledgedMask));
+    }
+    this.#dropAnswered();
   }
 
   tick(nowMs: number): void {
@@ -92,6 +109,10 @@ export class MutationCall implements QueuedCall, Ticking {
   /** Fails timed-out requests and removes them, so that their operations are not proposed. */
   #failExpired(late: readonly Member[]): void {
     for (const { pending, mayHaveApplied } of late) pending.answer(refusals.late(mayHaveApplied));
+    this.#dropAnswered();
+  }
+
+  #dropAnswered(): void {
     this.#members = this.#members.filter(({ pending }) => !pending.isAnswered);
     if (this.hasEnded) this.#context.calls.ends(this);
   }
@@ -132,7 +153,7 @@ export class MutationCall implements QueuedCall, Ticking {
     const member = this.#members[index]!;
     const may = proposer.mayHaveApplied(index);
     if (proposer.failure !== undefined) return this.#failed(proposer, member, may);
-    const outcome = proposer.outcomes[index]!;
+    const outcome = includedOutcome(member, proposer) ?? proposer.outcomes[index]!;
     switch (outcome.kind) {
       case 'applied':
         return this.#applied(proposer, member, outcome, acknowledged);
@@ -186,4 +207,12 @@ export class MutationCall implements QueuedCall, Ticking {
     const receipt = receiptOf(this.#context, pending, outcome, { accepted, acknowledged, rounds, degraded });
     return writeResult(this.#context, pending, outcome, chosen.ballot, receipt);
   }
+}
+
+/** Returns the outcome of an owner write if the chosen state derives from it (docs/protocol.md rule 6f). */
+function includedOutcome({ ownerOutcome }: Member, proposer: Proposer): Decided | undefined {
+  if (ownerOutcome?.kind !== 'applied') return undefined;
+  return includesOwnerWrite(proposer.chosen.state, ownerOutcome.version)
+    ? { ...ownerOutcome, replayed: true }
+    : undefined;
 }

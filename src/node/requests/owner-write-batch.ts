@@ -12,7 +12,6 @@ import type { ReceiptShape } from '../../core/receipt.js';
 import type { MutateRequest, Reply } from '../../core/request.js';
 import type { Follows } from '../../ports/codecs.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
-import type { OwnWrite } from '../replica/owner-path.js';
 import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
 import { MutationCall } from './mutation-call.js';
 import type { PendingRequest } from './pending-request.js';
@@ -20,9 +19,9 @@ import * as refusals from '../../core/refusals.js';
 import { bitOf, RequestBatch, type Row } from './request-batch.js';
 import { catchUp } from './slow-path.js';
 import { repairAccept, type CoordinatorContext } from './coordinator-context.js';
+import type { UncommittedWrite } from './uncommitted-writes.js';
 
-interface OwnerRow extends Row<MutateRequest> {
-  readonly write: OwnWrite;
+interface OwnerRow extends Row<MutateRequest>, UncommittedWrite {
   /** Bitmask of the replicas that could not apply the operation and did not accept the full state either. */
   refused: number;
 }
@@ -44,17 +43,42 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
 
   /** Adds a write to the batch. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { replica, self, timed } = this.context;
+    const { replica, self, timed, uncommitted } = this.context;
     const { key, homes, level, startedMs, request } = pending;
     const { operation, above, name } = request;
-    const write = replica.ownerPath.own(key, { self, operation, above }, this.#context);
+    const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key) };
+    const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return false;
     this.timed ??= timed({ homes, required: requiredReplicas(level, homes.length), startedMs });
     const { weak } = write.outcome;
     const decided = operation.mutation.expect !== null || name !== null;
     const required = majority(homes.length);
-    this.add({ pending, required, write, weak, decided, holding: 0, lost: 0, refused: 0, isAnswered: false });
+    const row = {
+      batch: this,
+      pending,
+      required,
+      write,
+      weak,
+      decided,
+      holding: 0,
+      lost: 0,
+      refused: 0,
+      isAnswered: false,
+    };
+    uncommitted.add(key, row);
+    this.add(row);
     return true;
+  }
+
+  retry(key: string): void {
+    this.close();
+    for (const row of this.rows)
+      if (row.pending.key === key && !row.isAnswered && countBits(row.holding) < row.required) this.fallBack(row);
+  }
+
+  protected override leave(row: OwnerRow): void {
+    this.context.uncommitted.remove(row.pending.key, row);
+    super.leave(row);
   }
 
   override onAgreed(from: string, exceptions: readonly number[]): void {
@@ -124,12 +148,13 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     // The write is committed, but ALL must wait for every replica that can still reply (docs/protocol.md rule 10).
     else if ((refused & ~holding) !== 0) this.#catchUp(row);
     else if (countBits(holding | lost) === length) this.late(row);
+    else this.context.uncommitted.remove(pending.key, row);
   }
 
   /** Retries the write with two-phase consensus, under the same operation ID (docs/protocol.md rule 6d). */
   protected runIndividually({ pending, write }: OwnerRow): void {
     const mayHaveApplied = write.outcome.kind === 'applied';
-    new MutationCall(this.context, { pending, degraded: false, mayHaveApplied }).start();
+    new MutationCall(this.context, { pending, degraded: false, mayHaveApplied, ownerOutcome: write.outcome }).start();
   }
 
   #catchUp(row: OwnerRow): void {

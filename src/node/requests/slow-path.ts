@@ -139,7 +139,18 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     this.#pause?.cancel();
     this.#context.calls.ends(this);
     this.#onEnd(proposer);
-    if (this.#hasTurn) this.#context.queue.leave(this.#plan.key);
+    if (this.#hasTurn) this.#leaveQueue();
+  }
+
+  #leaveQueue(): void {
+    const { queue, uncommitted } = this.#context;
+    const { key, homes } = this.#plan;
+    if (this.proposer.failure === undefined) {
+      // This round has preempted the owner writes that still await a majority (docs/protocol.md rule 6f).
+      uncommitted.retry(key);
+      queue.chosen(key, homes, this.proposer);
+    }
+    queue.leave(key);
   }
 
   #perform(step: Step | undefined): void {

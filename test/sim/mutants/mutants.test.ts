@@ -14,6 +14,8 @@ import { SCAN_MUTANTS } from './scan-mutants.js';
 const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'adopting by version': 'adopt',
   'fast read by version': 'D2',
+  'a discarded owner write confirmed by an earlier one': 'discarded writes',
+  'a discarded owner write confirmed by another chain': 'other chain',
   'promise not synced': 'promise',
   'maxOpTime left out when adopting a blind state': 'blind floor',
   'maxOpTime left out of the floor': 'operations forgotten',

@@ -19,6 +19,18 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     by: 'if (entry.record.state === null)',
   },
   {
+    name: 'a discarded owner write confirmed by an earlier one',
+    file: 'core/register/owner-path',
+    find: '&& later.sub >= earlier.sub',
+    by: '',
+  },
+  {
+    name: 'a discarded owner write confirmed by another chain',
+    file: 'core/register/owner-path',
+    find: 'later.time === earlier.time && later.incarnation === earlier.incarnation &&',
+    by: '',
+  },
+  {
     name: 'a frame agreed to before it is durable',
     file: 'node/peers/batch-handler',
     find: '(exceptions) => { replica.whenWritten(() => answer(exceptions));',

@@ -11,6 +11,7 @@ import { REMOVAL_SCENARIOS } from './removal-scenarios.js';
 import { REBALANCE_SCENARIOS } from './rebalance-scenarios.js';
 import { MAINTENANCE_SCENARIOS } from './maintenance-scenarios.js';
 import { ZONE_SCENARIOS } from './zone-scenarios.js';
+import { HOT_KEY_SCENARIOS } from './hot-key-scenarios.js';
 
 const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -274,6 +275,7 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...REMOVAL_SCENARIOS,
   ...LOSS_SCENARIOS,
   ...PATH_SCENARIOS,
+  ...HOT_KEY_SCENARIOS,
   ...LOG_SCENARIOS,
   ...SCAN_SCENARIOS,
   ...MAINTENANCE_SCENARIOS,

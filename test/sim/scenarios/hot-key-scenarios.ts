@@ -1,0 +1,56 @@
+/** Scenarios in which pipelined owner writes to one key fail to get a majority (rule 6f). */
+import type { DirectedScenario } from './directed-scenario.js';
+
+/** Repeats a line, with `$` replaced by 1 to `count`. */
+function repeated(count: number, line: string): string {
+  return Array.from({ length: count }, (_, index) => line.replaceAll('$', String(index + 1))).join('\n');
+}
+
+export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
+  {
+    name: 'evicted writes',
+    title: 'owner writes that left the window succeed once a later write that builds on them is chosen',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut accept:n1>n2 accept:n1>n3
+      ${repeated(100, 'a$: put x $ within 4s minted +$us meanwhile via n1')}
+      run 50ms
+      mend
+      run 2s
+      ${repeated(100, 'a$ => ok linearizable replayed')}
+      r: get x at ALL via n2                => 100 linearizable
+    `,
+  },
+  {
+    name: 'discarded writes',
+    title: 'owner writes that a competing round discarded are applied again before newer writes fill the window',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      y: put x 0 at ALL via n1              => ok linearizable
+      cut n1>n2 n1>n3 n2>n1
+      ${repeated(50, 'a$: put x $ within 4s minted +$us meanwhile via n1')}
+      c: put x 999 via n2                   => ok linearizable
+      mend
+      p: get x at ALL via n2                => 999 linearizable
+      ${repeated(50, 'b$: put x 100$ within 4s minted +$us meanwhile via n1')}
+      run 2s
+      ${repeated(50, 'a$ => ok linearizable')}
+      ${repeated(50, 'b$ => ok linearizable')}
+      r: get x at ALL via n2                => 10050 linearizable
+    `,
+  },
+  {
+    name: 'other chain',
+    title: 'the writes of a new owner do not confirm a discarded write of the previous owner',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut n1>n2 n1>n3 n2>n1
+      a: put x 1 within 4s via n1           => waiting
+      ${repeated(3, 'c$: put x 10$ via n2 => ok linearizable')}
+      mend
+      run 2s
+      a                                     => ok linearizable
+      r: get x at ALL via n2                => 1 linearizable
+    `,
+  },
+];
