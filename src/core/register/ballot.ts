@@ -46,6 +46,11 @@ export function isMintedBelow(a: BallotOrderFields, b: BallotOrderFields): boole
   return a.incarnation === b.incarnation && a.sub < b.sub;
 }
 
+/** Whether `later` equals `earlier` or follows it in one chain of successor ballots, which a single owner writes. */
+export function buildsOn(later: BallotOrderFields, earlier: BallotOrderFields): boolean {
+  return later.time === earlier.time && later.incarnation === earlier.incarnation && later.sub >= earlier.sub;
+}
+
 export function sameBallot(a: Ballot, b: Ballot): boolean {
   return a === b || compareBallots(a, b) === 0;
 }

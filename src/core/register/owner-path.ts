@@ -4,6 +4,7 @@
  */
 import {
   BALLOT_SUB_MAX,
+  buildsOn,
   compareBallots,
   sameProcess,
   successor,
@@ -91,11 +92,6 @@ export function follow(record: ReplicaRecord, operation: Operation, context: Fol
  */
 export function includesOwnerWrite(state: State, version: Version): boolean {
   return buildsOn(state.version, version) || state.window.entries().some((entry) => buildsOn(entry.version, version));
-}
-
-/** Whether `later` equals `earlier` or follows it in one chain of successor ballots, which a single owner writes. */
-function buildsOn(later: Ballot | Version, earlier: Ballot | Version): boolean {
-  return later.time === earlier.time && later.incarnation === earlier.incarnation && later.sub >= earlier.sub;
 }
 
 /** Returns the successor of the accepted ballot, or undefined if a higher ballot was promised. */

@@ -2,7 +2,7 @@
  * The state machine for a read at QUORUM or ALL (docs/protocol.md rules 9 and 10). It takes the replicas' replies and
  * returns the coordinator's next action.
  */
-import { compareBallots, NO_BALLOT, sameBallot, type Ballot } from './ballot.js';
+import { buildsOn, compareBallots, NO_BALLOT, sameBallot, type Ballot } from './ballot.js';
 import { countBits, majority } from '../level.js';
 import type { ReplyOrSilence } from './peer-message.js';
 import type { ReplicaRecord } from './register.js';
@@ -45,7 +45,7 @@ export class QuorumRead {
   /** A bitmask of the replicas that were unreachable or refused. */
   #silent = 0;
   /**
-   * A bitmask of the replicas that rejected read repair because they hold a newer write. They count as replies at level
+   * A bitmask of the replicas that rejected read repair because they hold an unrelated newer write. They count as replies at level
    * ALL, but not as votes for the repaired state (rule 10).
    */
   #superseded = 0;
@@ -141,6 +141,8 @@ export class QuorumRead {
 
   #onRepairReply(bit: number, reply: ReplyOrSilence): ReadStep | undefined {
     if (reply.kind === 'accepted') this.#agreeing |= bit;
+    // A later state of the same owner derives from the repaired one, so it preserves that state just as well (rule 9).
+    else if (reply.kind === 'nack' && buildsOn(reply.accepted, this.#best)) this.#agreeing |= bit;
     else if (reply.kind === 'nack' && compareBallots(reply.accepted, this.#best) > 0) this.#superseded |= bit;
     else this.#silent |= bit;
     const { replicas, required } = this.options;

@@ -16,6 +16,7 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'fast read by version': 'D2',
   'a discarded owner write confirmed by an earlier one': 'discarded writes',
   'a discarded owner write confirmed by another chain': 'other chain',
+  'an unrelated newer state counted as a vote for a read repair': 'repair of a discarded write',
   'promise not synced': 'promise',
   'maxOpTime left out when adopting a blind state': 'blind floor',
   'maxOpTime left out of the floor': 'operations forgotten',

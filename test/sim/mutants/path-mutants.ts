@@ -20,13 +20,13 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a discarded owner write confirmed by an earlier one',
-    file: 'core/register/owner-path',
+    file: 'core/register/ballot',
     find: '&& later.sub >= earlier.sub',
     by: '',
   },
   {
     name: 'a discarded owner write confirmed by another chain',
-    file: 'core/register/owner-path',
+    file: 'core/register/ballot',
     find: 'later.time === earlier.time && later.incarnation === earlier.incarnation &&',
     by: '',
   },
@@ -59,6 +59,12 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     file: 'core/register/quorum-read',
     find: 'if (sameBallot(accepted, this.#best))',
     by: 'if (sameBallot(accepted, this.#best) || (state !== null && state.version.time === this.#bestState?.version.time))',
+  },
+  {
+    name: 'an unrelated newer state counted as a vote for a read repair',
+    file: 'core/register/quorum-read',
+    find: 'buildsOn(reply.accepted, this.#best)',
+    by: 'compareBallots(reply.accepted, this.#best) > 0',
   },
   {
     name: 'a read that does not commit',

@@ -1,4 +1,4 @@
-/** Scenarios in which pipelined owner writes to one key fail to get a majority (rule 6f). */
+/** Scenarios in which pipelined owner writes to one key overlap other rounds (rules 6f and 9). */
 import type { DirectedScenario } from './directed-scenario.js';
 
 /** Repeats a line, with `$` replaced by 1 to `count`. */
@@ -51,6 +51,24 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
       run 2s
       a                                     => ok linearizable
       r: get x at ALL via n2                => 1 linearizable
+    `,
+  },
+  {
+    name: 'repair of a discarded write',
+    title: 'a read does not return a minority value because an unrelated write superseded its repair',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut accept:n1>n2 accept:n1>n3
+      a: put x 1 if z within 90ms via n1    => waiting        # accepted at n1 alone
+      run 200ms
+      mend
+      hold accept:n1>n2 accept:n1>n3
+      r: get x via n1                       => waiting        # the repair with a is delayed
+      cut prepare:n2>n1 accept:n2>n1
+      c: put x 2 if z via n2                => ok linearizable
+      mend
+      run 100ms
+      r                                     => 2 linearizable
     `,
   },
 ];
