@@ -57,13 +57,17 @@ export function answerFrame(
   if (frame.kind === 'follow' || frame.kind === 'compare' || frame.kind === 'write')
     return handleBatch(replica, frame, from, current, respond);
   const answers = new ReplyBatcher(frame.id, frame.messages.length, respond, clock);
-  if (frame.kind === 'repair')
-    frame.messages.forEach((request, index) => {
-      const done = (reply: RepairReply): void => answers.onReply(index, from, { kind: 'repaired', reply });
-      if (request.kind === 'range') scans.answer(request, frame.epochs, done);
-      else background.answer(from, request, done);
-    });
-  else if (frame.kind === 'forward')
+  if (frame.kind === 'repair') {
+    const done =
+      (index: number) =>
+      (reply: RepairReply): void =>
+        answers.onReply(index, from, { kind: 'repaired', reply });
+    // Range reads go first, because the other messages can change the epochs that the frame is checked against.
+    for (const [index, request] of frame.messages.entries())
+      if (request.kind === 'range') scans.answer(request, frame.epochs, done(index));
+    for (const [index, request] of frame.messages.entries())
+      if (request.kind !== 'range') background.answer(from, request, done(index));
+  } else if (frame.kind === 'forward')
     frame.messages.forEach((request, index) =>
       execute(request, (reply) => answers.onReply(index, from, { kind: 'forwarded', reply }), from),
     );
