@@ -155,7 +155,7 @@ export abstract class Call extends ListEntry {
   /** Delivers the reply to the caller. Returns false if the reply is of the wrong kind for this call. */
   abstract answer(reply: Reply): boolean;
   abstract fail(error: FulcrumError): void;
-  /** Discards a write's operation ID, so that its retry gets a new one. Returns false if the call is not a write. */
+  /** Discards a write's operation ID, so that its retry gets a new one. Returns false if the call cannot do so. */
   startOver(): boolean {
     return false;
   }

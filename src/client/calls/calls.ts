@@ -15,6 +15,9 @@ import type { ClusterClock } from '../cluster-clock.js';
 import { toGetResult, toMutateResult, type GetResult, type MutateResult } from '../results.js';
 import { titleOf, type Write } from './writes.js';
 
+/** How often a write gets a new operation ID because newer writes to a hot key arrived first. These are not retries. */
+const RESTARTS_MAX = 16;
+
 const READ_CLASSES: Readonly<Record<Level, CallClass>> = { ONE: 'get ONE', QUORUM: 'get QUORUM', ALL: 'get ALL' };
 const WRITE_CLASSES: Readonly<Record<Level, CallClass>> = {
   ONE: 'write ONE',
@@ -90,6 +93,7 @@ export class GetCall extends Call {
 export class MutateCall extends Call {
   readonly mutates = true;
   #operation: Operation | undefined;
+  #restarts = 0;
 
   constructor(
     key: string,
@@ -138,6 +142,9 @@ export class MutateCall extends Call {
   }
 
   override startOver(): boolean {
+    if (this.#restarts === RESTARTS_MAX) return false;
+    this.#restarts += 1;
+    this.tries -= 1;
     this.#operation = undefined;
     this.last = null;
     return true;

@@ -1,6 +1,5 @@
 /** Executes calls: routes and sends attempts, retries, hedges, and settles each call exactly once. */
 import type { Micros } from '../../core/register/ballot.js';
-import { RETRY_ATTEMPTS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { scanUnsupported } from '../../core/refusals.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
@@ -232,7 +231,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
    */
   #startOver(call: Call, failure: FulcrumError): void {
     const isAbove = failure.floor === undefined || this.#time.follow(failure.floor, this.now());
-    const mayTry = call.unresolved === 0 && isAbove && call.tries < RETRY_ATTEMPTS && this.now() < call.deadlineMs;
+    const mayTry = call.unresolved === 0 && isAbove && this.now() < call.deadlineMs;
     if (mayTry && call.startOver()) this.#attempt(call);
     else this.#reject(call, failures.outcomeOf(call, failure));
   }

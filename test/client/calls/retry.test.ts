@@ -264,6 +264,17 @@ test('a write whose operation ID is rejected as TOO_OLD on the first attempt is 
   );
 });
 
+test('a write that other clients overtake repeatedly gets up to 16 new operation IDs', async (t) => {
+  const { client, cluster, clock } = await connected();
+  const tooOld = errorReply('TOO_OLD', { floor: clock.physicalMicros(), retryable: false });
+  cluster.script = (_, request) => (cluster.received.length <= 16 ? tooOld : mutated(request));
+  await Promise.all([client.put(KEY, 1), clock.pass(100)]);
+  t.is(new Set(operationTimes(cluster)).size, 17);
+  cluster.script = () => tooOld;
+  await Promise.all([fails(t, client.put(KEY, 1), 'TOO_OLD'), clock.pass(100)]);
+  t.is(cluster.received.length, 34);
+});
+
 test('a write rejected as TOO_OLD after an unanswered attempt has an unknown outcome and gets no new operation ID', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = fails(t, client.put(KEY, 1), 'OUTCOME_UNKNOWN');

@@ -139,7 +139,7 @@ test('an update is retried if its operation ID is rejected as TOO_OLD', async (t
   const { client, clock, cluster, register } = await withRegister();
   let refused = 0;
   cluster.script = (node, request) => {
-    if (request.kind === 'get' || refused === 4) return register.answer(node, request);
+    if (request.kind === 'get' || refused === 18) return register.answer(node, request);
     refused += 1;
     return errorReply('TOO_OLD', { retryable: false });
   };
