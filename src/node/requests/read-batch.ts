@@ -15,7 +15,7 @@ import { bitOf, RequestBatch, type Row } from './request-batch.js';
 import { serverMicros, type CoordinatorContext } from './coordinator-context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/value-reply.js';
-import { nearestFirst, quorumDistanceMs } from './zone-distance.js';
+import { nearestFirst, quorumDistanceMs } from './replica-distance.js';
 
 interface ReadRow extends Row<GetRequest> {
   /** The local durable record. */

@@ -21,7 +21,7 @@ import {
 } from './coordinator-context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/value-reply.js';
-import { nearestFirst, quorumDistanceMs } from './zone-distance.js';
+import { nearestFirst, quorumDistanceMs } from './replica-distance.js';
 
 const READING = 1;
 const REPAIRING = 2;

@@ -1,13 +1,16 @@
-/** Read latency between zones, in virtual time. */
+/** Read latency over slow links, in virtual time. */
 import test from 'ava';
 import { TestCluster } from '../test-cluster.js';
 
-for (const [nearMs, farMs] of [
-  [80, 180],
-  [300, 500],
+const ZONED = { zones: { n1: 'a', n2: 'b', n3: 'c' } };
+
+for (const [nearMs, farMs, options] of [
+  [80, 180, ZONED],
+  [300, 500, ZONED],
+  [100, 200, {}],
 ] as const) {
-  test(`with zones ${nearMs} and ${farMs} ms away, a read takes one round trip to the replicas that it needs`, (t) => {
-    const cluster = new TestCluster({ zones: { n1: 'a', n2: 'b', n3: 'c' } });
+  test(`with replicas ${nearMs} and ${farMs} ms away, a read takes one round trip to the replicas that it needs`, (t) => {
+    const cluster = new TestCluster(options);
     const keys = Array.from({ length: 12 }, (_, index) => `key/${index}`);
     // Values with a TTL are read individually, and the others in batches.
     for (const [index, key] of keys.entries())

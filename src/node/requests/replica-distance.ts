@@ -1,4 +1,4 @@
-/** Lets reads in a cluster with zones prefer near replicas, and wait long enough for distant ones. */
+/** Lets reads prefer near replicas, and wait long enough for distant ones. */
 import type { CoordinatorContext } from './coordinator-context.js';
 
 /** Round-trip times are rounded down to a multiple of this, so that noise does not send all reads to one peer. */
@@ -6,13 +6,11 @@ const DISTANCE_STEP_MS = 20;
 
 /** Sorts the peers in place by distance. Peers at a similar distance keep their order. */
 export function nearestFirst(context: CoordinatorContext, peers: string[]): string[] {
-  if (context.ring.zones === undefined) return peers;
   return peers.sort((a, b) => distanceMs(context, a) - distanceMs(context, b));
 }
 
 /** Returns the round-trip time to the farthest of the `required` nearest replicas, counting this node. */
 export function quorumDistanceMs(context: CoordinatorContext, homes: readonly string[], required: number): number {
-  if (context.ring.zones === undefined) return 0;
   const reachable = homes.filter((id) => id !== context.self.node && context.links.reachable(id));
   const farthest = nearestFirst(context, reachable)[required - 2];
   return farthest === undefined ? 0 : distanceMs(context, farthest);
