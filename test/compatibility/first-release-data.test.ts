@@ -1,0 +1,32 @@
+/** The full-stop upgrade: data folders in store format 2, written by a real build of release ecadb32. */
+import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test from 'ava';
+import { startCluster } from '../../cluster/index.js';
+import { FIRST_RELEASE_DATA, type FirstReleaseExpected } from './first-release-data.js';
+import { VALUES } from './stored-data.js';
+
+test('data folders of ecadb32 open with all data, also after a crash of the upgraded nodes', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'fulcrum-compatibility-'));
+  t.teardown(() => rm(folder, { recursive: true, force: true }));
+  await cp(join(FIRST_RELEASE_DATA, 'folders'), folder, { recursive: true });
+  const expected = JSON.parse(
+    await readFile(join(FIRST_RELEASE_DATA, 'expected.json'), 'utf8'),
+  ) as FirstReleaseExpected;
+  const versions = { ...expected.versions };
+
+  for (const start of ['first start', 'after a crash']) {
+    await using cluster = await startCluster({ folder });
+    const client = await cluster.connect({ level: 'ALL', timeoutMs: 30_000 });
+    const { items } = await client.page({ prefix: 'data/' });
+    t.deepEqual(Object.fromEntries(items.map(({ key, value }) => [key, value])), VALUES, start);
+    t.deepEqual(Object.fromEntries(items.map(({ key, version }) => [key, version])), versions, start);
+    const expiresAtMs = Number((await client.get('data/expiring')).expiresAtMs);
+    t.true(expiresAtMs >= expected.expiry.earliestMs && expiresAtMs <= expected.expiry.latestMs, start);
+    t.is((await client.session({ token: expected.sessionToken }).get('data/overwritten')).value, 'second', start);
+    const { version } = await client.compareAndSet('data/null', null, { expect: versions['data/null']! });
+    versions['data/null'] = version;
+    await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
+  }
+});
