@@ -4,16 +4,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { startCluster } from '../../cluster/index.js';
-import { FIRST_RELEASE_DATA, type FirstReleaseExpected } from './first-release-data.js';
-import { VALUES } from './stored-data.js';
+import { CURRENT } from './release.js';
+import { VALUES, type Expected } from './stored-data.js';
+
+const FIXTURE = join(CURRENT.folder, 'test', 'fixtures', 'data-ecadb32');
+
+interface FirstReleaseExpected extends Pick<Expected, 'versions' | 'sessionToken'> {
+  /** Bounds of the expiry time of `data/expiring`, which the SDK of ecadb32 does not report. */
+  readonly expiry: { readonly earliestMs: number; readonly latestMs: number };
+}
 
 test('data folders of ecadb32 open with all data, also after a crash of the upgraded nodes', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-compatibility-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
-  await cp(join(FIRST_RELEASE_DATA, 'folders'), folder, { recursive: true });
-  const expected = JSON.parse(
-    await readFile(join(FIRST_RELEASE_DATA, 'expected.json'), 'utf8'),
-  ) as FirstReleaseExpected;
+  await cp(join(FIXTURE, 'folders'), folder, { recursive: true });
+  const expected = JSON.parse(await readFile(join(FIXTURE, 'expected.json'), 'utf8')) as FirstReleaseExpected;
   const versions = { ...expected.versions };
 
   for (const start of ['first start', 'after a crash']) {

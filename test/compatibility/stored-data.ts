@@ -31,7 +31,7 @@ export interface Expected {
   readonly cursor: string;
 }
 
-export const FIFTY_YEARS_MS = 50 * 365 * 86_400_000;
+const FIFTY_YEARS_MS = 50 * 365 * 86_400_000;
 const BLOCK_BYTES = 4_096;
 
 export async function recordStoredData(release: Release, recording: string): Promise<void> {
