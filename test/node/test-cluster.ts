@@ -35,6 +35,8 @@ export interface ClusterOptions {
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests to sample. Default: 0. */
   readonly counterfactualShare?: number;
+  /** The nodes' source of random numbers. Default: always 0.5. */
+  readonly unit?: () => number;
 }
 
 /** The result of one request. */
@@ -171,7 +173,7 @@ export class TestCluster {
   #member(
     id: string,
     cluster: { nodes: readonly string[]; replicas: number; policy: Policy },
-    { cacheBytesMax = CACHE_BYTES, tombstoneGraceMs, counterfactualShare, zones }: ClusterOptions,
+    { cacheBytesMax = CACHE_BYTES, tombstoneGraceMs, counterfactualShare, zones, unit = () => 0.5 }: ClusterOptions,
   ): Member {
     const self = { node: id, incarnation: (this.members.size + 1).toString(16).repeat(16) };
     const store = new FakeStore(this.timeline);
@@ -186,7 +188,7 @@ export class TestCluster {
       store,
       transport,
       log: silentLog,
-      random: { unit: () => 0.5, hex64: () => `${id}${(drawn += 1)}`.replace('n', '').padStart(16, '0') },
+      random: { unit, hex64: () => `${id}${(drawn += 1)}`.replace('n', '').padStart(16, '0') },
       noteCodec,
       followCodec: replicationCodec,
       recordCodec,

@@ -75,11 +75,16 @@ export class ReadBatch extends RequestBatch<ReadRow> {
    */
   protected send(): void {
     const { links, random, ring, self } = this.context;
+    const replicaSets = new Set<readonly string[]>();
     for (const row of this.rows) {
+      replicaSets.add(row.pending.homes);
       row.holding = bitOf(row, self.node);
       row.lost = othersOf(row);
     }
-    const others = ring.othersThan(self.node).filter((id) => links.reachable(id) && links.canSend(id));
+    const replicas = new Set([...replicaSets].flat());
+    const others = ring
+      .othersThan(self.node)
+      .filter((id) => replicas.has(id) && links.reachable(id) && links.canSend(id));
     const first = Math.floor(random.unit() * others.length);
     const asked = new Map<string, ReadRow[]>();
     // Start at a random peer, so that ties spread the load.

@@ -173,3 +173,15 @@ test('reads that wait for a slow replica are retried on the others as one batch'
   }
   t.false(cluster.requestKinds().includes('read'));
 });
+
+test('quorum reads are spread evenly over the other replicas in a cluster with more nodes than replicas', (t) => {
+  const nodes = Array.from({ length: 9 }, (_, index) => `n${index + 1}`);
+  const zones = Object.fromEntries(nodes.map((node, index) => [node, `zone${index % 3}`]));
+  let unit = 0.5;
+  const cluster = new TestCluster({ nodes, zones, unit: () => unit });
+  const [key] = keysOf(cluster, 1);
+  for (unit = 0; unit < 1; unit += 1 / 64) cluster.value(cluster.get('n1', key!, { level: 'QUORUM' }));
+  const readsOf = (peer: string) =>
+    cluster.network.log.filter(({ to, frame }) => to === peer && frame.kind === 'compare').length;
+  t.deepEqual(cluster.homes(key!).slice(1).map(readsOf), [32, 32]);
+});
