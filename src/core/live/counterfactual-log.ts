@@ -3,7 +3,7 @@ import type { ReadObservation } from './counterfactual-read.js';
 import { CounterfactualTally, type Predict, type WriteObservation } from './counterfactual-tally.js';
 import { COUNTERFACTUAL_WINDOW_MS } from '../defaults.js';
 import { PeerLatencySamples, type NodeDelay, type TimedWrite } from './peer-latency-samples.js';
-import { LEVELS } from '../level.js';
+import { LEVELS, perLevel } from '../level.js';
 import type { LiveSample } from './live-sample.js';
 import { SlidingWindow } from '../sliding-window.js';
 import { withoutUnknownShares } from './unverified-reads.js';
@@ -44,8 +44,8 @@ export class CounterfactualLog {
     // Without a known write, the read cannot be stale.
     if (lastWrite === undefined) return () => 0;
     const homes = delays.map(({ node }) => node);
-    const model = this.#delays.model(lastWrite.writer, homes, nowMs);
-    return (level) => model?.chance(level, lastWrite.msAgo);
+    const chances = perLevel((level) => this.#delays.staleChance(level, lastWrite, homes, nowMs));
+    return (level) => chances[level];
   }
 
   /** Returns the statistics of the last {@link COUNTERFACTUAL_WINDOW_MS}. */

@@ -3,6 +3,7 @@
  * samples from them.
  */
 import { BoundedStaleness, type Delay, type Draw } from './bounded-staleness.js';
+import type { Level } from '../level.js';
 
 export interface NodeDelay extends Delay {
   readonly node: string;
@@ -13,6 +14,13 @@ export interface TimedWrite {
   /** The number of acknowledgements that the write waited for. */
   readonly required: number;
   readonly delays: readonly NodeDelay[];
+}
+
+interface LastWrite {
+  /** The id of the write's coordinator. */
+  readonly writer: string;
+  /** The time from the write's acknowledgement to the start of the read. */
+  readonly msAgo: number;
 }
 
 /** Samples kept per pair of nodes. */
@@ -33,6 +41,10 @@ class Ring<T> {
   add(item: T): void {
     this.#items[this.#added % DELAYS_KEPT] = item;
     this.#added += 1;
+  }
+
+  every(test: (item: T) => boolean): boolean {
+    return this.#items.every(test);
   }
 
   /** Returns a random sample. The buffer must not be empty. */
@@ -79,9 +91,21 @@ export class PeerLatencySamples {
     writes.add(delays);
   }
 
+  /**
+   * Returns the probability that a read at `homes[0]` misses the write, or undefined without enough samples. Most reads
+   * start later than the slowest measured write arrived, so they cannot be stale and need no model.
+   */
+  staleChance(level: Level, { writer, msAgo }: LastWrite, homes: readonly string[], nowMs: number): number | undefined {
+    const writes = this.#writes.get(writer)?.of(homes);
+    if (writes === undefined || this.#reads.of(homes) === undefined) return undefined;
+    if (writes.every((ring) => ring.every(({ there }) => there <= msAgo))) return 0;
+    return this.model(writer, homes, nowMs)?.chance(level, msAgo);
+  }
+
   /** Returns the staleness model for reads at `homes[0]` of writes by `writer`, or undefined without enough samples. */
   model(writer: string, homes: readonly string[], nowMs: number): BoundedStaleness | undefined {
-    const name = [writer, ...homes].join(' ');
+    // The order of the other replicas does not affect the model.
+    const name = [writer, homes[0], ...homes.slice(1).sort()].join(' ');
     const known = this.#models.get(name);
     if (known !== undefined && nowMs - known.madeAtMs < MODEL_LIFETIME_MS) return known.model;
     const draws = this.#draws(writer, homes);

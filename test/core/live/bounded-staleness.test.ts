@@ -165,3 +165,35 @@ test('opposite errors in different age buckets do not cancel out', (t) => {
   other.clear();
   t.deepEqual(other.estimate('ONE'), { level: 'ONE', reads: 0 });
 });
+
+function samplesWithWriteDelay(ms: number) {
+  const counter = { draws: 0 };
+  const samples = new PeerLatencySamples(() => {
+    counter.draws += 1;
+    return 0;
+  });
+  const homes = ['n1', 'n2', 'n3'];
+  const delays = homes.map((node) => ({ node, there: node === 'n2' ? 0 : ms, back: 0 }));
+  samples.addWrite('n2', { required: 1, delays });
+  samples.addRead(homes.map((node) => ({ node, there: 0, back: 0 })));
+  const chance = (msAgo: number, order = homes) => samples.staleChance('ONE', { writer: 'n2', msAgo }, order, 0);
+  return { counter, chance };
+}
+
+test('a read that starts after the slowest measured write arrived needs no model', (t) => {
+  const { counter, chance } = samplesWithWriteDelay(50);
+  t.is(chance(50), 0);
+  t.is(chance(50, ['n1', 'n4']), undefined);
+  t.is(counter.draws, 0);
+  t.is(chance(49), 1);
+  t.is(samplesWithWriteDelay(Infinity).chance(1e9), 1);
+});
+
+test('keys with the same replicas in a different order share a model', (t) => {
+  const { counter, chance } = samplesWithWriteDelay(50);
+  chance(1);
+  const { draws } = counter;
+  t.is(chance(1, ['n1', 'n3', 'n2']), 1);
+  t.is(counter.draws, draws);
+  t.is(chance(1, ['n2', 'n1', 'n3']), 0);
+});
