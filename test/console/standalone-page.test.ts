@@ -168,6 +168,20 @@ withBrowser(
   },
 );
 
+withBrowser('an open page accepts the URL of a restarted console, which differs only in its token', async (t) => {
+  await store('restart/1', 1);
+  const url = await startCli(t, ['--cluster', cluster.file]);
+  const { page, close } = await openPage(browser, url.replace(/#.*/, '#token=outdated'));
+  t.teardown(close);
+  const loaded = page.waitForEvent('load');
+  await page.evaluate((next) => void Reflect.set(globalThis, 'location', next), url);
+  await loaded;
+  await page.locator('#key-prefix').fill('restart/');
+  await press(page, 'List');
+  await shows(page, '#key-rows', 'restart/1');
+  t.notRegex(page.url(), /token/);
+});
+
 withBrowser('a user who is not an administrator gets only the key browser', async (t) => {
   await store('shop/1', 'book');
   const token = await (await cluster.admin()).addUser('ada', { read: ['shop/'] });

@@ -36,10 +36,18 @@ export function subscribeToConsole(listener: Listener): void {
 
 /** Moves the token from the URL fragment to session storage, which hides it from the address bar. */
 export function takeToken(): void {
-  const given = /^#token=([\w-]+)$/.exec(location.hash)?.[1];
+  // A restarted console's URL differs only in its fragment, and opening such a URL does not reload the page.
+  addEventListener('hashchange', () => {
+    if (tokenInUrl() !== undefined) location.reload();
+  });
+  const given = tokenInUrl();
   if (given === undefined) return;
   sessionStorage.setItem(TOKEN_KEPT_AS, given);
   history.replaceState(null, '', location.pathname);
+}
+
+function tokenInUrl(): string | undefined {
+  return /^#token=([\w-]+)$/.exec(location.hash)?.[1];
 }
 
 export function hasToken(): boolean {
