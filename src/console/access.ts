@@ -3,7 +3,7 @@
  *
  * Local clients may read statistics without credentials, but no keys or values. Remote clients need a console that
  * listens on a public address, and the token printed at startup.
- * Every request must name this machine in its Host header, which blocks DNS rebinding.
+ * The Host header must be an IP address or a name of this machine, which blocks DNS rebinding.
  *
  * To prevent cross-site request forgery, a request that changes the cluster must also be same-origin JSON and carry the
  * token in a custom header, which forms and images cannot set.
@@ -12,13 +12,14 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { ConsoleView } from './api.js';
 import { tokenIn } from '../edge/http-authorization.js';
+import { isForeign, type HostNames } from '../edge/host-names.js';
 
 export const TOKEN_HEADER = 'x-fulcrum-token';
 
 export interface AccessRules {
   readonly token: string;
-  /** Accepted values of the Host header, as host:port. */
-  readonly hosts: readonly string[];
+  /** Accepted names in the Host header. The port is not checked, because a tunnel or container may change it. */
+  readonly hosts: HostNames;
   /** Whether the console accepts connections from other machines. */
   readonly isOpen: boolean;
   /** Whether the console also serves HTTPS. */
@@ -40,12 +41,12 @@ export interface HttpRefusal {
 /** Checks read access, which every request needs. Returns undefined if access is allowed. */
 export function checkReadAccess(rules: AccessRules, { headers, remoteAddress }: Requester): HttpRefusal | undefined {
   if (!rules.isOpen && !isLoopback(remoteAddress)) return NOT_LOOPBACK;
-  const host = headers.host?.toLowerCase();
-  if (host !== undefined && rules.hosts.includes(host)) return checkRemoteToken(rules, headers, remoteAddress);
+  if (headers.host && !isForeign(rules.hosts, headers.host)) return checkRemoteToken(rules, headers, remoteAddress);
   return {
     status: 421,
     code: 'wrong_host',
-    reason: `This console is served only at ${rules.hosts.join(' or ')}. Open the URL printed at startup.`,
+    reason:
+      'This console is served only under its own host names. Open the URL printed at startup, or use an IP address.',
   };
 }
 
@@ -67,10 +68,9 @@ export function checkControlAccess(rules: AccessRules, asker: Requester): HttpRe
 
 /** Rejects cross-origin requests. A missing Origin (as from curl) is allowed, because the token is still required. */
 function originRefusal(rules: AccessRules, headers: IncomingHttpHeaders): HttpRefusal | undefined {
-  const { origin } = headers;
+  const { origin, host = '' } = headers;
   const site = headers['sec-fetch-site'];
-  const isOwn =
-    origin === undefined || rules.hosts.some((host) => ownOrigins(rules, host).includes(origin.toLowerCase()));
+  const isOwn = origin === undefined || ownOrigins(rules, host.toLowerCase()).includes(origin.toLowerCase());
   if (isOwn && (site === undefined || site === 'same-origin' || site === 'none')) return undefined;
   return {
     status: 403,

@@ -1,6 +1,7 @@
 /** The console's HTTP server: static files, cluster state, the event stream, and the control and key endpoints. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Tls } from '../ports/tls.js';
+import { hostNames } from '../edge/host-names.js';
 import { openHttpPort, connectionSecurityOf } from '../edge/http-port.js';
 import { JSON_TYPE, send } from '../edge/http-server.js';
 import { VALUE_BYTES_MAX } from '../core/defaults.js';
@@ -35,6 +36,8 @@ interface ConsoleServerOptions extends ServedConsole {
   readonly token: string;
   /** Bind address, loopback by default. Any other address allows remote access. */
   readonly host?: string | undefined;
+  /** Further names under which browsers reach the console. */
+  readonly allowedHosts?: readonly string[] | undefined;
   /** TCP port to listen on; 0 selects a free port. */
   readonly port: number;
   /** TLS certificates for HTTPS. If omitted, only plain HTTP is served. */
@@ -80,7 +83,7 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   const { port } = server;
   const isOpen = !isLoopback(host);
   const isSecured = options.tls !== undefined;
-  const rules: AccessRules = { token, hosts: hostsOf(host, port), isOpen, isSecured };
+  const rules: AccessRules = { token, hosts: hostNames(host, options.allowedHosts ?? []), isOpen, isSecured };
   const site: ConsoleHandler = new ConsoleHandler(options, rules, files, watchers);
   answer = (request, response) => void site.answer(request, response);
   return {
@@ -169,12 +172,6 @@ async function answerPost(
     const { code, message } = failureOf(error);
     sendJson(response, STATUS_OF[code] ?? 503, { error: { code, message } });
   }
-}
-
-function hostsOf(host: string, port: number): string[] {
-  const own = ['127.0.0.1', 'localhost', '[::1]'].map((name) => `${name}:${port}`);
-  const given = `${host.includes(':') ? `[${host}]` : host.toLowerCase()}:${port}`;
-  return own.includes(given) ? own : [...own, given];
 }
 
 /** Reads the request body. Resolves with undefined as soon as it is known to exceed the limit, and discards the rest. */

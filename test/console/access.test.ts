@@ -1,7 +1,7 @@
 import test from 'ava';
 import { checkControlAccess, checkReadAccess, TOKEN_HEADER, type AccessRules } from '../../src/console/access.js';
 
-const RULES: AccessRules = { token: 'secret', hosts: ['127.0.0.1:7600', 'localhost:7600'], isOpen: false };
+const RULES: AccessRules = { token: 'secret', hosts: ['localhost'], isOpen: false };
 const GOOD = {
   host: '127.0.0.1:7600',
   origin: 'http://127.0.0.1:7600',
@@ -17,7 +17,7 @@ function change(headers: Readonly<Record<string, string | undefined>>, remoteAdd
 test('same-origin control requests are accepted under any local host name', (t) => {
   t.is(change({}), undefined);
   t.is(change({ host: 'localhost:7600', origin: 'http://localhost:7600' }), undefined);
-  t.is(change({ host: 'LOCALHOST:7600' }), undefined);
+  t.is(change({ host: 'LOCALHOST:7600', origin: 'http://localhost:7600' }), undefined);
   t.is(change({ 'content-type': 'application/json; charset=utf-8' }), undefined);
 });
 
@@ -39,7 +39,14 @@ test('a cross-origin request is rejected even with the token', (t) => {
 });
 
 test('an unknown Host header is rejected for both reads and changes', (t) => {
-  for (const host of ['evil.example', 'evil.example:7600', '127.0.0.1', '127.0.0.1:80', undefined]) {
+  for (const host of [
+    'evil.example',
+    'evil.example:7600',
+    '127.0.0.1.evil.example',
+    'localhost.evil.example',
+    '',
+    undefined,
+  ]) {
     t.is(change({ host }), 'wrong_host', host);
     t.is(checkReadAccess(RULES, { headers: { host }, remoteAddress: '127.0.0.1' })?.code, 'wrong_host', host);
   }

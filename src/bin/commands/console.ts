@@ -21,7 +21,7 @@ interface ConsoleOptions extends NodesOptions {
 export function setup(command: Command): void {
   addNodes(command, 'of one or more nodes, instead of a cluster file')
     .option('--port <port>', 'port of the console (default: the first free port from 7600)', wholeNumber(0, 65_535))
-    .option('--host <host>', 'host name or address at which browsers reach the console', '127.0.0.1')
+    .option('--host <host>', 'host name or address to listen on', '127.0.0.1')
     .option('--insecure', 'let other machines use the console without TLS')
     .addHelpText('after', example('console', 'console --nodes db1:7401 --port 8080', 'console --cluster prod --json'))
     .addHelpText('after', '\nTo connect as a user, set FULCRUM_URL to fulcrum://NAME:SECRET@HOST:PORT/?tls=FOLDER.')

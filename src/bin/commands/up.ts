@@ -204,7 +204,8 @@ async function openConsole(
       throw invalidArgument(exposureProblem('The console', consoleHost, remedy)!);
     }
     const running = await startConsole({ cluster, network: links?.network, host: consoleHost, port: consolePort, tls });
-    if (isExposed && tls === undefined) output.exposed('The console', consoleHost, 'watch the cluster');
+    if (isExposed && tls === undefined)
+      output.exposed('The console', consoleHost, 'read and change keys with an intercepted token');
     return running;
   } catch (error) {
     output.note(`The console could not be started: ${messageOf(error)}`);

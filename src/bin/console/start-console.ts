@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Network } from '../../../chaos/network.js';
 import { nextFreePort } from '../../../cluster/processes/ports.js';
+import { hostsIn } from '../../adapters/cluster-file/certificate-files.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { startConsoleServer } from '../../console/console-server.js';
@@ -55,7 +56,8 @@ export async function serveConsole(options: ServeConsoleOptions): Promise<Runnin
   let shown = await connectConsole(target, credentials, isStandalone);
   const token = randomBytes(TOKEN_BYTES).toString('base64url');
   const port = options.port ?? (await nextFreePort(CONSOLE_PORT_FIRST, new Set()));
-  const server = await startConsoleServer({ ...shown, token, host, tls, port }).catch(async (error: unknown) => {
+  const listen = { host, port, tls, allowedHosts: tls && hostsIn(tls.cert) };
+  const server = await startConsoleServer({ ...shown, ...listen, token }).catch(async (error: unknown) => {
     await shown.console.close();
     await shown.disconnect();
     throw error;
