@@ -10,9 +10,9 @@ export const BULK_TIMEOUTS = { timeoutMs: 30_000, attemptTimeoutMs: 10_000 } as 
 export async function withClient<T>(
   options: NodesOptions,
   run: (client: Client) => Promise<T>,
-  timeouts: Pick<ConnectOptions, 'timeoutMs' | 'attemptTimeoutMs'> = {},
+  settings: Pick<ConnectOptions, 'timeoutMs' | 'attemptTimeoutMs' | 'zone'> = {},
 ): Promise<T> {
-  const client = await connect({ ...(await locateStore(options)), ...timeouts });
+  const client = await connect({ ...(await locateStore(options)), ...settings });
   try {
     return await run(client);
   } finally {

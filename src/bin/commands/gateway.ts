@@ -13,6 +13,7 @@ import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
 import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';
 import { connect, type Client } from '../../index.js';
 import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
+import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { listening } from '../cluster/start-failure.js';
@@ -20,7 +21,7 @@ import { example, perform } from '../program.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
-interface GatewayOptions extends ClientFlags {
+interface GatewayOptions extends ClientFlags, ZoneFlag {
   readonly port?: number | undefined;
   readonly host: string;
   readonly insecure?: boolean;
@@ -42,7 +43,7 @@ const MEBIBYTE = 1024 * 1024;
 const ENTRIES_PER_MEBIBYTE = 2_000;
 
 export function setup(command: Command): void {
-  addClient(command)
+  addClientZone(addClient(command))
     .option(
       '--port <number>',
       `port to listen on; 0 picks a free port (default: the first free port from ${GATEWAY_PORT_FIRST})`,
@@ -113,6 +114,7 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
   const located = await locateNodes(options);
   const settings = {
     level: options.level,
+    zone: options.zone,
     name: 'gateway',
     cursorSecret: process.env['FULCRUM_CURSOR_SECRET'] || undefined,
     nearCache: {
@@ -151,6 +153,7 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
         metrics: createMetrics,
       }),
     );
+    warnOfUnknownZone(client, options, output);
     printBanner(running, client, options, tls !== undefined && !isLoopback(options.host), output);
     if (options.insecure === true) output.exposed('The gateway', options.host, 'read and change every key');
     await waitForStopSignal();

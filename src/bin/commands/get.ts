@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { toJson } from '../../core/json-value.js';
-import type { GetResult } from '../../index.js';
+import type { Client, GetResult } from '../../index.js';
 import { addClient, type ClientFlags } from '../arguments.js';
+import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { withClient } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
@@ -10,13 +11,17 @@ import { receiptLine } from '../terminal/receipt-line.js';
 import { shownValue } from '../terminal/terminal-text.js';
 
 export function setup(command: Command): void {
-  addClient(command.argument('<key>'))
+  addClientZone(addClient(command.argument('<key>')))
     .addHelpText('after', example('get greeting', 'get greeting --level ONE --json'))
     .action(perform(get));
 }
 
-async function get(key: string, options: ClientFlags, output: Output): Promise<ExitCode> {
-  const result = await withClient(options, (client) => client.get(key, { level: options.level }));
+async function get(key: string, options: ClientFlags & ZoneFlag, output: Output): Promise<ExitCode> {
+  const read = (client: Client): Promise<GetResult> => {
+    warnOfUnknownZone(client, options, output);
+    return client.get(key, { level: options.level });
+  };
+  const result = await withClient(options, read, { zone: options.zone });
   printValue(result, output);
   return result.found ? EXIT.done : EXIT.notFound;
 }

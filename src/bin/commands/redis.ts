@@ -6,6 +6,7 @@ import { formatAddress } from '../../core/cluster-file/address.js';
 import { isLoopback } from '../../core/insecure-bind.js';
 import { connect, type Client } from '../../index.js';
 import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
+import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { listening } from '../cluster/start-failure.js';
@@ -14,7 +15,7 @@ import { openRedisEndpoint } from '../redis-endpoint.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
-interface RedisOptions extends ClientFlags {
+interface RedisOptions extends ClientFlags, ZoneFlag {
   readonly port: number;
   readonly host: string;
   readonly insecure?: boolean;
@@ -28,7 +29,7 @@ const CACHE_ENTRIES = 100_000;
 const PORT_MAX = 65_535;
 
 export function setup(command: Command): void {
-  addClient(command)
+  addClientZone(addClient(command))
     .option('--port <number>', 'port to listen on; 0 picks a free port', wholeNumber(0, PORT_MAX), REDIS_PORT)
     .option('--host <address>', 'host name or address to listen on', '127.0.0.1')
     .option('--insecure', 'accept connections from other machines without TLS or authentication')
@@ -56,16 +57,18 @@ export function setup(command: Command): void {
 }
 
 async function redis(options: RedisOptions, output: Output): Promise<void> {
-  const { level, maxAge: maxAgeMs, host, port, strictTransactions } = options;
+  const { level, zone, maxAge: maxAgeMs, host, port, strictTransactions } = options;
   const [located, tls] = [await locateNodes(options), await servedTls(options)];
   const address = formatAddress({ host, port });
   const log = createLogger({ fields: { redis: address } });
   const nearCache = maxAgeMs === 0 ? undefined : { maxAgeMs, maxBytes: CACHE_BYTES, maxEntries: CACHE_ENTRIES };
-  const connectAs = (token: string): Promise<Client> => connect({ ...located, level, name: 'redis', nearCache, token });
+  const connectAs = (token: string): Promise<Client> =>
+    connect({ ...located, level, zone, name: 'redis', nearCache, token });
   const opening = openRedisEndpoint({ connectAs, host, port, tls, log, strictTransactions }, (nobody) =>
     checkSecureBind('The Redis endpoint', options, tls !== undefined, nobody !== undefined),
   );
   const endpoint = await listening('redis', address, opening);
+  if (endpoint.nobody !== undefined) warnOfUnknownZone(endpoint.nobody, options, output);
   printBanner({ ...options, port: endpoint.port }, tls !== undefined && !isLoopback(host), endpoint.nobody, output);
   if (options.insecure === true) output.exposed('The Redis endpoint', host, 'read and change every key');
   await waitForStopSignal();
