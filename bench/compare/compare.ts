@@ -44,6 +44,8 @@ export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout' | 'no
   readonly name: string;
   /** Overrides the comparison's key count for this system. */
   readonly keys?: number;
+  /** Multiplies the warm-up time. Default: 1. */
+  readonly warmupFactor?: number;
   readonly cases: readonly Omit<ComparedCase, 'side'>[];
 }
 
@@ -72,9 +74,9 @@ export async function compare(
     const cases = planned.map((side) => side.cases.map((one) => ({ ...one, side: side.name })));
     const turns = interleaved(cases, rounds);
     const progress = new Progress(cases.flat().length + turns.length);
-    for (const one of cases.flat()) {
-      const casesOfSide = cases.flat().filter(({ side }) => side === one.side).length;
-      await run.measure(one, { warmupMs: 0, measureMs: (warmup * 1_000) / casesOfSide }, progress);
+    for (const { name, cases: own, warmupFactor = 1 } of planned) {
+      const measureMs = (warmup * warmupFactor * 1_000) / own.length;
+      for (const one of own) await run.measure({ ...one, side: name }, { warmupMs: 0, measureMs }, progress);
     }
     const others = new BackgroundLoad(run.processes);
     const measures = new Map<ComparedCase, Measurement[]>(cases.flat().map((one) => [one, []]));

@@ -30,7 +30,9 @@ export function growthPlan({ keys, nodes }: Pick<BenchOptions, 'keys' | 'nodes'>
 
 function sideOf(name: string, nodes: number): PlannedSide {
   const concurrency = Math.round((USUAL.concurrency * nodes) / USUAL.nodes);
-  return { name, nodes, checkout: THIS_CHECKOUT, cases: CALLS.map((call) => ({ call, concurrency })) };
+  // Every node compiles its own code on the shared cores, so JIT compilation takes longer with more nodes.
+  const warmupFactor = Math.max(1, nodes / USUAL.nodes);
+  return { name, nodes, warmupFactor, checkout: THIS_CHECKOUT, cases: CALLS.map((call) => ({ call, concurrency })) };
 }
 
 function targetsOf(
@@ -51,7 +53,7 @@ export function growthLines(comparison: Comparison): string[] {
   return comparisonLines(comparison, {
     about: [
       'Each cluster has three nodes and the key count below, unless its row states otherwise.',
-      'Every cluster has the same number of calls in flight per node.',
+      'Every cluster has the same number of calls in flight per node, and a larger one warms up proportionally longer.',
     ],
   });
 }

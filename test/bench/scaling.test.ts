@@ -4,7 +4,8 @@ import { growthPlan, measureGrowth } from '../../bench/measures/scaling.js';
 
 test('--growth compares nine zoned nodes with three at equal load per node', (t) => {
   const { sides, targets } = growthPlan(parseArguments(['--growth']));
-  t.like(sides.at(-1), { nodes: 9, zones: ['a', 'b', 'c'] });
+  t.like(sides[0], { nodes: 3, warmupFactor: 1 });
+  t.like(sides.at(-1), { nodes: 9, zones: ['a', 'b', 'c'], warmupFactor: 3 });
   t.like(targets.at(-1), { concurrency: 768, figure: 'serverMicros', bound: 1.8, against: { concurrency: 256 } });
 });
 
