@@ -1,5 +1,5 @@
 /**
- * Builds a schema 2 key index from the values table. It never reads the index that it replaces, so it serves to migrate
+ * Builds a schema 2 key index from the values table. It does not need the index that it replaces, so it serves to migrate
  * from schema 1, to recover a damaged index, and to add an index to a keyspace without one.
  */
 import { compareKeys } from '../../core/scan/key-range.js';

@@ -8,7 +8,9 @@
  *
  * The directory records the step and every step is idempotent, so any process can continue, even beside another one.
  */
+import { FulcrumError } from '../../core/errors.js';
 import { keyAfter } from '../../core/scan/key-range.js';
+import { isReadFailure } from './failures.js';
 import {
   bucketOf,
   isSameRewrite,
@@ -21,7 +23,7 @@ import {
   type Segment,
 } from './index-directory.js';
 import { ADD_ENTRY, DROP_PARTITION, DROP_SCHEMA_1_INDEX, RAISE_FORMAT, readEntries } from './index-tables.js';
-import { liveAmong, liveKeysFrom } from './live-keys.js';
+import { FIRST_TOKEN, liveAmong, liveKeysFrom } from './live-keys.js';
 import type { MaintenanceSession } from './maintenance-session.js';
 
 /**
@@ -42,6 +44,17 @@ export async function* entriesOf(session: MaintenanceSession, id: string, bucket
     yield keys;
     if (keys.length < ENTRIES_TOGETHER) return;
     from = keyAfter(keys.at(-1)!);
+  }
+}
+
+/** Lists a partition up to any damage, which must not stop the rebuild that replaces it. */
+async function* readableEntriesOf(session: MaintenanceSession, { id, bucket }: Partition): AsyncGenerator<string[]> {
+  try {
+    yield* entriesOf(session, id, bucket);
+  } catch (error) {
+    const isDamaged =
+      error instanceof FulcrumError && (!error.retryable || error.code === 'TIMEOUT' || isReadFailure(error));
+    if (!isDamaged) throw error;
   }
 }
 
@@ -68,7 +81,9 @@ export class Rewriter {
     await this.#waitForClients(directory.leaseMs * LEASES_TO_WAIT);
     await this.#drop(directory.retired);
     for (const rewrite of directory.rewrites) {
-      if (rewrite.token === undefined) await this.#copy(rewrite, directory);
+      const old = partitionsOf(directory.segments.filter(({ id }) => rewrite.old.includes(id)));
+      if (rewrite.token === String(FIRST_TOKEN)) await this.#commitAccepted(old);
+      if (rewrite.token === undefined) await this.#copy(old, rewrite.into);
       else await this.#fill(rewrite, BigInt(rewrite.token));
       await session.publish((current) => withRewriteDone(current, rewrite));
       this.counts.rewritten += rewrite.old.length;
@@ -94,7 +109,20 @@ export class Rewriter {
     await session.publish((current) => ({ ...current, retired: current.retired.filter(({ id }) => !dropped.has(id)) }));
   }
 
-  async #copy({ old, into }: Rewrite, { segments }: Directory): Promise<void> {
+  /** Commits accepted values, so that the values table lists them. Only the old index names their keys. */
+  async #commitAccepted(old: readonly Partition[]): Promise<void> {
+    const { session } = this;
+    let done = 0;
+    const readPartition = async (partition: Partition): Promise<void> => {
+      for await (const keys of readableEntriesOf(session, partition)) {
+        await liveAmong(session, keys);
+        session.parts.tell({ phase: 'examining', done: (done += keys.length), unit: 'keys' });
+      }
+    };
+    await session.each(old, readPartition, PARTITIONS_TOGETHER);
+  }
+
+  async #copy(old: readonly Partition[], into: readonly Segment[]): Promise<void> {
     const { session, counts } = this;
     const copyPartition = async ({ id, bucket }: Partition): Promise<void> => {
       for await (const keys of entriesOf(session, id, bucket)) {
@@ -104,7 +132,7 @@ export class Rewriter {
         session.parts.tell({ phase: 'copying', done: (counts.read += keys.length), unit: 'keys' });
       }
     };
-    await session.each(partitionsOf(segments.filter(({ id }) => old.includes(id))), copyPartition, PARTITIONS_TOGETHER);
+    await session.each(old, copyPartition, PARTITIONS_TOGETHER);
   }
 
   async #fill(rewrite: Rewrite, start: bigint): Promise<void> {

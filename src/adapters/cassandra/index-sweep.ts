@@ -3,7 +3,7 @@ import { compareKeys } from '../../core/scan/key-range.js';
 import { NO_INDEX, SCHEMA_1, type Segment } from './index-directory.js';
 import { boundariesOf, planRewrites, type Sizing, type Survey } from './index-plan.js';
 import { entriesOf, hasWorkLeft, Rewriter } from './index-rewrite.js';
-import { liveAmong } from './live-keys.js';
+import { committedAmong } from './live-keys.js';
 import { groupsOf, type MaintenanceSession } from './maintenance-session.js';
 
 /** A segment's sample has between this many keys and twice as many, unless the segment is smaller. */
@@ -59,7 +59,7 @@ async function survey(session: MaintenanceSession, segment: Segment, sizing: Siz
     }
   }
   const entries = Math.round((seen * segment.buckets) / bucket);
-  const found = (await liveAmong(session, sample)).sort(compareKeys);
+  const found = (await committedAmong(session, sample)).sort(compareKeys);
   const live = entries === 0 ? 0 : (entries * found.length) / sample.length;
   return { segment, entries, live, boundaries: boundariesOf(found, live, sizing) };
 }

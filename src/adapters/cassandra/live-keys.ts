@@ -19,6 +19,7 @@ export const READ_PARTITIONER = reads('SELECT partitioner FROM system.local');
 const TTLS_TOGETHER = 50;
 /** Fewer, because each state may hold a value of 1 MiB. */
 const STATES_TOGETHER = 10;
+const SERIAL_READS_TOGETHER = 32;
 const ROWS_TOGETHER = 500;
 /** The row of a deleted or expired value stays for an hour, so a row with a longer TTL has a value. */
 const LIVE_ABOVE_TTL_S = 3_630;
@@ -29,8 +30,25 @@ const LAST_TOKEN = FIRST_TOKEN + TOKENS - 1n;
 /** A token range this narrow holds at most a few hundred rows, so tombstones cannot be why it fails. */
 const SPAN_MIN = 2n ** 32n;
 
-/** Returns the keys that have a value, in their given order. */
+/**
+ * Returns the keys that must stay in the index, in their given order. A value that Paxos has accepted but not committed
+ * is invisible at ALL, and any later SERIAL read would commit it. Each key without a value is therefore read at SERIAL,
+ * which Cassandra allows for only one key per statement.
+ */
 export async function liveAmong(session: MaintenanceSession, keys: readonly string[]): Promise<string[]> {
+  const live = new Set(await committedAmong(session, keys));
+  const rows: CqlAnswer['rows'][] = [];
+  await session.each(
+    keys.filter((key) => !live.has(key)),
+    async (key) => rows.push((await session.run(READ_TTLS, [[key]], 'SERIAL')).rows),
+    SERIAL_READS_TOGETHER,
+  );
+  for (const key of await liveRows(session, rows.flat())) live.add(key);
+  return keys.filter((key) => live.has(key));
+}
+
+/** Returns the keys that have a committed value, in their given order. This is enough for an estimate. */
+export async function committedAmong(session: MaintenanceSession, keys: readonly string[]): Promise<string[]> {
   const found = await Promise.all(groupsOf(keys, TTLS_TOGETHER).map((group) => session.all(READ_TTLS, [group])));
   const live = new Set(await liveRows(session, found.flat()));
   return keys.filter((key) => live.has(key));

@@ -33,6 +33,8 @@ export class FakeIndex {
   readonly random: SeededRandom;
   /** Whether each stored row has a value. */
   readonly values = new Map<string, boolean>();
+  /** Keys whose value Paxos has accepted but not committed. Only a SERIAL read commits it. */
+  readonly uncommitted = new Set<string>();
   readonly partitions = new Map<string, Set<string>>();
   readonly warnings: string[] = [];
   readonly statements: { readonly text: string; readonly level: CqlLevel }[] = [];
@@ -155,8 +157,14 @@ export class FakeIndex {
         if (level === 'ALL' && !isPartial) this.#everywhere = this.#directories.length - 1;
         return [{ '[applied]': true }];
       default:
+        if (level === 'SERIAL') this.#commit(values[0] as string[]);
         return this.#doOnKeys(statement, values);
     }
+  }
+
+  #commit(keys: readonly string[]): void {
+    if (keys.length !== 1) throw new Error('Cassandra reads only one partition at SERIAL');
+    if (this.uncommitted.delete(keys[0]!)) this.values.set(keys[0]!, true);
   }
 
   #doOnKeys(statement: Statement, values: readonly unknown[]): Rows {

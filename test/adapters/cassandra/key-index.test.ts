@@ -218,3 +218,20 @@ test.serial('a writing client warns once when the sweep is a day overdue', async
   await servers.play(servers.client().put('d'));
   t.is(servers.warnings.length, 1);
 });
+
+for (const [name, first] of [
+  ['sweep', FIRST],
+  ['rebuild', FIRST],
+  ['migration', 3],
+] as const) {
+  test.serial(`a ${name} keeps a key whose value is accepted but not committed`, async (t) => {
+    const servers = await filled(first, ['created', 'deleted', 'live', 'recreated']);
+    servers.values.delete('created');
+    servers.values.set('deleted', false).set('recreated', false);
+    servers.uncommitted.add('created').add('recreated');
+    const [session, { oldBuckets }] = [servers.maintainer(100), servers];
+    if (name === 'sweep') await servers.play(sweepSegments(session));
+    else await servers.play(buildIndex(session, { oldBuckets, rebuild: true }));
+    t.deepEqual(await servers.play(servers.client().list()), ['created', 'live', 'recreated']);
+  });
+}

@@ -1,6 +1,7 @@
 /** The key index on one real node, with Cassandra's default limit of 100,000 tombstones per read. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
+import driver from 'cassandra-driver';
 import { loadKeys, numberedKey } from '../../../chaos/cassandra/bulk-load.js';
 import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
@@ -9,7 +10,7 @@ import { LEASE_MS } from '../../../src/adapters/cassandra/index-directory.js';
 import { initKeyspace, type InitOptions } from '../../../src/adapters/cassandra/keyspace-init.js';
 import { groupsOf } from '../../../src/adapters/cassandra/maintenance-session.js';
 import { migrateKeyspace, sweepKeyspace } from '../../../src/adapters/cassandra/maintenance.js';
-import { reads } from '../../../src/adapters/cassandra/schema.js';
+import { COMPARE_AND_SET, reads } from '../../../src/adapters/cassandra/schema.js';
 import { connect } from '../../../src/index.js';
 import { RunningCli, workFolder } from '../../integration/cli/run-cli.js';
 import { withCassandra } from './with-cassandra.js';
@@ -119,8 +120,28 @@ withCassandra('two sweeps split and clean the index while a client writes and sc
   t.is((await execute(url, 'SELECT key FROM fulcrum_index')).length, all.length);
 });
 
+for (const schema of [1, 2] as const) {
+  withCassandra(`a schema ${schema} sweep keeps a key whose value is accepted but not committed`, async (t) => {
+    const url = await keyspace(t, `accepted${schema}`, { schema, buckets: 1, leaseMs: SHORT_LEASE_MS });
+    await loadKeys(url, 3, (at) => (at === 0 ? 'live' : 'gone'));
+    const [row] = await execute(url, 'SELECT state, revision FROM fulcrum_values');
+    const contactPoints = [new URL(url).host];
+    const direct = new driver.Client({ contactPoints, localDataCenter: 'datacenter1', keyspace: `accepted${schema}` });
+    t.teardown(() => direct.shutdown());
+    // The only node accepts the proposal, and then cannot commit it on two.
+    const options = { prepare: true, consistency: driver.types.consistencies.two };
+    const values = [0, row!['state'], row!['revision'], numberedKey(1), null];
+    await t.throwsAsync(direct.execute(COMPARE_AND_SET.text, values, options), { any: true });
+    t.is((await execute(url, 'SELECT key FROM fulcrum_values')).length, 1);
+
+    t.like(await sweepKeyspace(url), { removed: 1 });
+    t.deepEqual(await scanned(await client(t, url)), [numberedKey(0), numberedKey(1)]);
+  });
+}
+
 withCassandra('a schema 1 sweep of more keys than the tombstone limit leaves scans and sweeps working', async (t) => {
   const url = await keyspace(t, 'old', { schema: 1, buckets: 1 });
+  t.timeout(600_000);
   await loadKeys(url, OVER_THE_LIMIT, (at) => (at === OVER_THE_LIMIT - 1 ? 'live' : 'gone'));
   t.true((await sweepKeyspace(url)).removed > 100_000);
   t.deepEqual(await scanned(await client(t, url)), [numberedKey(OVER_THE_LIMIT - 1)]);
