@@ -1,49 +1,64 @@
 /** Runs and reports `fulcrum copy --from redis://…`. */
 import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../core/errors.js';
+import { DATABASES, inDatabase } from '../../edge/redis/rules/databases.js';
 import type { Client } from '../../index.js';
 import type { Output } from '../terminal/output.js';
 import { describeRate, rateOf, startProgress, type Progress } from '../terminal/progress.js';
 import { RedisCopy } from './redis-copy.js';
+import { RedisSource } from './redis-source.js';
 
 /** `withDestination` connects to the destination for the duration of a call. */
 export async function copyFromRedis(
   address: string,
+  toDatabase: number | undefined,
   withDestination: (run: (to: Client) => Promise<void>) => Promise<void>,
   output: Output,
 ): Promise<void> {
-  const work = new RedisCopy(address);
+  const redis = new RedisSource(address);
+  const database = toDatabase ?? redis.database;
+  if (database >= DATABASES)
+    throw invalidArgument(
+      `Fulcrum has the databases 0 to ${DATABASES - 1}, not ${database}. Nothing was done. Choose one with --to-database`,
+    );
+  const work = new RedisCopy(redis, database);
   await withDestination(async (to) => {
     const since = performance.now();
     let progress: Progress | undefined;
     let warnings: readonly string[];
     try {
-      const source = await work.open();
+      const source = await redis.open();
       warnings = source.warnings;
       for (const warning of warnings) output.warning(warning);
       progress = startProgress('copy', source.total, 'keys');
       await work.run(to, (keys) => progress?.update(keys));
     } catch (error) {
-      throw stopped(error, work.copied);
+      throw stopped(error, work.stored.count);
     } finally {
       progress?.stop();
-      work.close();
+      redis.close();
     }
     report(work, warnings, since, output);
   });
 }
 
 function report(work: RedisCopy, warnings: readonly string[], since: number, output: Output): void {
-  const { copied, vanished, skipped } = work;
+  const { read, stored, vanished, skipped, database } = work;
+  const { count: copied, replaced } = stored;
+  const skippedKeys = [...skipped.values()].reduce((sum, { count }) => sum + count, 0);
   const reasons = [...skipped].map(
     ([reason, { count, examples }]) => `${reason}: ${count} (${examples.map((key) => JSON.stringify(key)).join(', ')})`,
   );
   if (copied === 0 && skipped.size > 0)
-    throw invalidArgument(`Nothing was copied, because only strings can be. Skipped ${reasons.join('; ')}`);
+    throw invalidArgument(`Nothing was copied, because only readable strings can be. Skipped ${reasons.join('; ')}`);
   const rate = rateOf(copied, since);
   output.result(
-    { copied, vanished, skipped: Object.fromEntries(skipped), warnings, ...rate },
-    `copied ${describeRate(copied, rate)}${vanished === 0 ? '' : `; ${vanished} expired or were deleted meanwhile`}`,
+    { database, read, copied, replaced, vanished, skipped: Object.fromEntries(skipped), warnings, ...rate },
+    `copied ${describeRate(copied, rate)}`,
+    `  read ${read}, ${stored.describe()}, skipped ${skippedKeys}${vanished === 0 ? '' : `; ${vanished} expired or were deleted meanwhile`}`,
     ...reasons.map((reason) => `  skipped ${reason}`),
+    ...(database === 0
+      ? []
+      : [`  The keys are in database ${database}. For the SDK, they start with ${inDatabase(database, '')}`]),
   );
 }
 

@@ -2,6 +2,7 @@
 import { permanentRefusal } from '../../core/errors.js';
 import type { Client, WatchedChange } from '../../index.js';
 import type { CopyCheckpoint } from './copy-checkpoint.js';
+import { StoredKeys } from './stored-keys.js';
 
 /** Maximum number of keys buffered while a batch is being written. A full buffer applies backpressure to the watch. */
 const BATCH_KEYS = 256;
@@ -20,7 +21,12 @@ interface StoreCopyDeps {
 }
 
 export class StoreCopy {
-  readonly written: Written = { put: 0, deleted: 0 };
+  /** Changes read from the source. Each one ends as stored, deleted or superseded. */
+  read = 0;
+  readonly stored = new StoredKeys();
+  /** Changes that were not written, because a newer change of the key arrived first. */
+  superseded = 0;
+  #deleted = 0;
   readonly #end = new AbortController();
   /** Changes waiting to be written to the destination. Only the latest change of each key is kept. */
   #next = new Map<string, WatchedChange>();
@@ -28,6 +34,10 @@ export class StoreCopy {
   #failure: Error | undefined;
 
   constructor(private readonly parts: StoreCopyDeps) {}
+
+  get written(): Written {
+    return { put: this.stored.count, deleted: this.#deleted };
+  }
 
   /** Copies until the destination has caught up or, if `until` is given, until that signal is aborted. */
   async run(until?: AbortSignal): Promise<void> {
@@ -54,8 +64,9 @@ export class StoreCopy {
       // Stop after a failed batch. A later batch would advance the checkpoint, and a resumed copy would skip the failed
       // keys.
       if (this.#failure !== undefined) return;
+      this.read += 1;
       // Move the key to the end of the map, so that the last entry has the batch's newest cursor.
-      this.#next.delete(change.key);
+      if (this.#next.delete(change.key)) this.superseded += 1;
       this.#next.set(change.key, change);
       this.#writing ??= this.#write();
     }
@@ -83,10 +94,9 @@ export class StoreCopy {
     const ttlMs = expiresAtMs === undefined ? undefined : Math.ceil(expiresAtMs - Date.now());
     if (deleted || (ttlMs !== undefined && ttlMs <= 0)) {
       await to.delete(key, { level: 'QUORUM' });
-      this.written.deleted += 1;
+      this.#deleted += 1;
     } else {
-      await to.put(key, value, { level: 'QUORUM', ttlMs });
-      this.written.put += 1;
+      this.stored.add(await to.put(key, value, { level: 'QUORUM', ttlMs }));
     }
   }
 }

@@ -24,9 +24,10 @@ async function setUp(): Promise<Setup> {
     write: (cursor: string) => Promise.resolve(void (saved = cursor)),
   };
   const copy: Setup['copy'] = (beforePut) => {
-    const put = async (key: string): Promise<void> => {
+    const put = async (key: string): Promise<{ existed: boolean }> => {
       await beforePut?.(key);
       copied.add(key);
+      return { existed: false };
     };
     return new StoreCopy({ from, to: { put } as unknown as Client, place, tell: () => undefined }).run();
   };

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../../core/errors.js';
+import { DATABASES } from '../../../edge/redis/rules/databases.js';
 import { connect, type Client } from '../../../index.js';
-import { addNodes, type NodesOptions } from '../../arguments.js';
+import { addNodes, wholeNumber, type NodesOptions } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { compareStores } from '../../copying/comparison.js';
 import { CopyCheckpoint } from '../../copying/copy-checkpoint.js';
@@ -15,6 +16,7 @@ import { describeRate, rateOf, startProgress } from '../../terminal/progress.js'
 interface CopyOptions extends NodesOptions {
   readonly from?: string;
   readonly to?: string;
+  readonly toDatabase?: number;
   readonly follow?: boolean;
   readonly verify?: boolean;
 }
@@ -29,12 +31,18 @@ To migrate, use --follow, stop the writers, let the copy catch up, and then
 point your applications at the destination.
 
 With --from, copies the strings of a Redis database and their TTLs into the
-cluster, and reports the keys of other types. Stop the writers first.`;
+cluster's database of the same number, and reports the keys that it skips.
+Stop the writers first.`;
 
 export function setup(command: Command): void {
   addNodes(command)
     .option('--to <address>', 'connection string of the destination')
     .option('--from <url>', 'copy from redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] instead of from the cluster')
+    .option(
+      '--to-database <number>',
+      "with --from: database to write to; 0 has the SDK's keys (default: the source's number)",
+      wholeNumber(0, DATABASES - 1),
+    )
     .option('--follow', 'keep copying new changes until interrupted')
     .option('--verify', 'compare source and destination and list the keys that differ, without copying')
     .addHelpText('after', HELP_DETAILS)
@@ -51,6 +59,10 @@ export function setup(command: Command): void {
 
 async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
   if (options.from !== undefined) return fromRedis(options.from, options, output);
+  if (options.toDatabase !== undefined)
+    throw invalidArgument('--to-database applies only with --from. Nothing was done');
+  if (options.verify === true && options.follow === true)
+    output.warning('--follow is ignored, because --verify compares once and copies nothing.');
   const url = options.to;
   if (url === undefined)
     throw invalidArgument('Name a destination with --to, or a Redis source with --from. Nothing was done');
@@ -86,7 +98,7 @@ async function fromRedis(address: string, options: CopyOptions, output: Output):
       await to.close();
     }
   };
-  await copyFromRedis(address, withDestination, output);
+  await copyFromRedis(address, options.toDatabase, withDestination, output);
   return EXIT.done;
 }
 
@@ -116,7 +128,12 @@ async function copyAll(from: Client, to: Client, url: string, options: CopyOptio
   const { put, deleted } = work.written;
   const rate = rateOf(put + deleted, since);
   const summary = `copied ${describeRate(put + deleted, rate)}${deleted > 0 ? `; ${deleted} of them deletions` : ''}`;
-  output.result({ copied: put, deleted, continued: isResumed, ...rate }, summary);
+  const { read, stored, superseded } = work;
+  output.result(
+    { read, copied: put, replaced: stored.replaced, deleted, superseded, continued: isResumed, ...rate },
+    summary,
+    `  read ${read}, ${stored.describe()}, deleted ${deleted}, skipped ${superseded} that a newer change superseded`,
+  );
   return EXIT.done;
 }
 
