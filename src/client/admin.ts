@@ -1,7 +1,7 @@
 /** The admin client, for a cluster's node status, policy, membership, users and log of write conflicts. */
 import { snapshot } from './calls/copy-arguments.js';
 import { compareKeys } from '../core/scan/key-range.js';
-import { FulcrumError, retryableRefusal } from '../core/errors.js';
+import { FulcrumError, isAccessDenied, retryableRefusal } from '../core/errors.js';
 import { checkOptions, type OptionNames } from '../core/option-names.js';
 import type { AcceptedLoss, MemberChange } from '../core/members/rebalance-plan.js';
 import type { Policy } from '../core/policy.js';
@@ -84,11 +84,12 @@ export class Admin {
    * Returns the status of every node in the newest membership configuration.
    *
    * @throws UNAVAILABLE if no node responds within 10 s.
+   * @throws UNAUTHENTICATED or PERMISSION_DENIED if the caller is not an administrator.
    */
   async status(): Promise<readonly NodeStatus[]> {
     const asked = await this.#querySeeds();
     const known = latestReport(asked);
-    if (known === undefined) throw noNodeReachable(asked);
+    if (known === undefined) throw asked.map(({ problem }) => problem).find(isAccessDenied) ?? noNodeReachable(asked);
     return Promise.all(
       known.nodes.map(async ({ id, address }) => {
         const given = asked.find((one) => one.report?.node === id || one.id === id);

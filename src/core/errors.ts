@@ -162,6 +162,11 @@ export function retryableRefusal(code: ErrorCode, message: string, cause?: unkno
   );
 }
 
+/** Whether a node rejected the caller's credentials or permissions, which must not be reported as an outage. */
+export function isAccessDenied(error: unknown): error is FulcrumError {
+  return error instanceof FulcrumError && (error.code === 'PERMISSION_DENIED' || error.code === 'UNAUTHENTICATED');
+}
+
 /** Creates a non-retryable error for a request that had no effect. */
 export function permanentRefusal(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
   return new FulcrumError(

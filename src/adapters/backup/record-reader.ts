@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Micros } from '../../core/register/ballot.js';
 import { Ring } from '../../core/ring.js';
-import { retryableRefusal, type FulcrumError } from '../../core/errors.js';
+import { isAccessDenied, retryableRefusal, type FulcrumError } from '../../core/errors.js';
 import type { AdminCalls, NodeReport } from '../../ports/admin.js';
 import type { BackupEntry } from './part-files.js';
 
@@ -43,6 +43,8 @@ export class RecordReader {
   /** Selects which of a key's replicas to query. Incremented after a failure. */
   #replicaIndex = 0;
   #isClosed = false;
+  /** A node's rejection of the credentials during the current refresh. */
+  #denial: FulcrumError | undefined;
 
   /**
    * @param addresses - seed nodes; the other nodes are discovered when needed
@@ -115,11 +117,14 @@ export class RecordReader {
     }
   }
 
-  /** Refreshes the hash ring and the set of ready nodes. */
+  /** Refreshes the hash ring and the set of ready nodes. Throws if every node that answers denies access. */
   async #refreshNodes(): Promise<void> {
-    const direct = await reach(this.addresses.map((address) => this.#callsTo(address)));
+    const direct = await this.#reach(this.addresses.map((address) => this.#callsTo(address)));
     const reached = await this.#reachOthers(direct);
     const known = reached[0]?.report;
+    const denial = this.#denial;
+    this.#denial = undefined;
+    if (known === undefined && denial !== undefined) throw denial;
     if (known === undefined) return;
     this.addresses = known.nodes.map(({ address }) => address);
     this.#ring = new Ring({
@@ -147,14 +152,14 @@ export class RecordReader {
     const add = (some: readonly Reached[]): void => {
       for (const one of some) if (!reached.has(one.report.node)) reached.set(one.report.node, one);
     };
-    add([...direct, ...(await reach([...this.#indirect]))]);
+    add([...direct, ...(await this.#reach([...this.#indirect]))]);
     const members = (): number => [...reached.values()][0]?.report.nodes.length ?? Infinity;
     for (const entry of this.entries.filter((address) => !this.addresses.includes(address))) {
       for (let dials = 0; reached.size < members() && dials < DIALS_PER_NODE * members(); dials += 1) {
         if (this.#isClosed) break;
         const calls = this.open(entry);
         this.#indirect.add(calls);
-        const answered = await reach([calls]);
+        const answered = await this.#reach([calls]);
         if (answered.length === 0) break;
         add(answered);
       }
@@ -164,17 +169,22 @@ export class RecordReader {
     return [...reached.values()];
   }
 
+  /** Asks each connection for its node's status, and omits those that fail. */
+  async #reach(connections: readonly AdminCalls[]): Promise<Reached[]> {
+    const asked = connections.map(async (calls) => ({ calls, report: await calls.status(STATUS_TIMEOUT_MS) }));
+    const reached: Reached[] = [];
+    for (const answer of await Promise.allSettled(asked)) {
+      if (answer.status === 'fulfilled') reached.push(answer.value);
+      else if (isAccessDenied(answer.reason)) this.#denial = answer.reason;
+    }
+    return reached;
+  }
+
   #callsTo(address: string): AdminCalls {
     const calls = this.#calls.get(address) ?? this.open(address);
     this.#calls.set(address, calls);
     return calls;
   }
-}
-
-/** Asks each connection for its node's status, and omits those that do not answer. */
-async function reach(connections: readonly AdminCalls[]): Promise<Reached[]> {
-  const asked = connections.map(async (calls) => ({ calls, report: await calls.status(STATUS_TIMEOUT_MS) }));
-  return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
 }
 
 function noReplicaReady(key: string): FulcrumError {

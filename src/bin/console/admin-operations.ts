@@ -3,7 +3,7 @@ import { AdminClient } from '../../adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../adapters/wire/value-codec.js';
 import type { ConflictView } from '../../console/api.js';
 import type { ConsoleNode, Operator } from '../../console/ports.js';
-import { retryableRefusal } from '../../core/errors.js';
+import { isAccessDenied, retryableRefusal } from '../../core/errors.js';
 import { toJson } from '../../core/json-value.js';
 import type { Credentials } from '../../ports/tls.js';
 import type { ReportedConflict, ReportedSide } from '../../ports/admin.js';
@@ -67,9 +67,14 @@ async function answered<T>(asked: readonly Promise<T>[]): Promise<[T, ...T[]]> {
 }
 
 async function firstAnswering(clients: readonly AdminClient[]): Promise<AdminClient> {
-  return Promise.any(clients.map((client) => client.status(ASK_TIMEOUT_MS).then(() => client))).catch(() => {
-    throw retryableRefusal('UNAVAILABLE', 'No node answers, so the policy was not changed.');
-  });
+  return Promise.any(clients.map((client) => client.status(ASK_TIMEOUT_MS).then(() => client))).catch(
+    ({ errors }: AggregateError) => {
+      throw (
+        errors.find(isAccessDenied) ??
+        retryableRefusal('UNAVAILABLE', 'No node answers, so the policy was not changed.')
+      );
+    },
+  );
 }
 
 function viewOf({ key, discarded, winner, certain, heldBy, seenAtMs }: ReportedConflict): ConflictView {

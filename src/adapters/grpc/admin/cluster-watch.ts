@@ -1,6 +1,7 @@
 /** Subscribes to live statistics from every node and reconnects after failures. */
 import { clusterLive, type ClusterLive } from '../../../core/live/cluster-stats.js';
 import { LIVE_PERIOD_MS, RECONNECT_BACKOFF_MAX_MS } from '../../../core/defaults.js';
+import { isAccessDenied, type FulcrumError } from '../../../core/errors.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
 import type { Clock, Timer } from '../../../ports/clock.js';
 import type { Credentials } from '../../../ports/tls.js';
@@ -21,6 +22,8 @@ export interface ClusterWatchOptions {
 const SILENT_AFTER_MS = 2.5 * LIVE_PERIOD_MS;
 
 class Subscription {
+  /** Why the last stream ended. Cleared by the next sample. */
+  failure: FulcrumError | undefined;
   readonly #clock: Clock;
   readonly #dialling: Dialer;
   #end: (() => void) | undefined;
@@ -58,9 +61,11 @@ class Subscription {
     const watcher: NodeWatcher = {
       onSample: (sample) => {
         this.#heard = { sample, atMs: this.#clock.monotonicMs() };
+        this.failure = undefined;
         this.onSample?.(sample);
       },
-      onEnd: () => {
+      onEnd: (reason) => {
+        this.failure = reason;
         this.#retry = this.#clock.setTimer(RECONNECT_BACKOFF_MAX_MS / 4, () => {
           this.#watch();
         });
@@ -85,6 +90,12 @@ export class ClusterWatch {
   /** Whether every node has recently sent its statistics. */
   get isWhole(): boolean {
     return this.#subscriptions.every(({ sample }) => sample !== undefined);
+  }
+
+  /** The UNAUTHENTICATED or PERMISSION_DENIED error, if a node denies access and no other node sends statistics. */
+  get accessError(): FulcrumError | undefined {
+    if (this.#subscriptions.some(({ sample }) => sample !== undefined)) return undefined;
+    return this.#subscriptions.map(({ failure }) => failure).find(isAccessDenied);
   }
 
   /** Returns a cluster snapshot built from each node's latest sample. */
