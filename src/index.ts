@@ -1,6 +1,7 @@
 /** The package's entry point: the public exports, and the functions that wire the SDK to its adapters. */
 import { checkedTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
 import { readConnectionString } from './adapters/cluster-file/connection-string.js';
+import { environmentUrl } from './adapters/cluster-file/environment-url.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
 import { clusterPath } from './adapters/cluster-file/cluster-path.js';
 import { clientAddress, type NodeTopology } from './core/cluster-file/topology.js';
@@ -243,7 +244,7 @@ function hasExplicitTarget({ nodes, cluster }: AdminConnectOptions): boolean {
 
 /** Returns the `url` option, or FULCRUM_URL if the options do not identify a cluster. */
 function urlOf({ url, ...asked }: ConnectOptions): string | undefined {
-  if (url === undefined) return hasExplicitTarget(asked) ? undefined : process.env['FULCRUM_URL'] || undefined;
+  if (url === undefined) return hasExplicitTarget(asked) ? undefined : environmentUrl();
   if (hasExplicitTarget(asked)) refuse('set only one of the options url, nodes and cluster');
   return typeof url === 'string' ? url : refuse('url must be a connection string, such as fulcrum://db1:7401');
 }

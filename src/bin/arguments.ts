@@ -39,26 +39,32 @@ export function addCluster(command: Command): Command {
   );
 }
 
-/** Adds the `<node>` argument and the cluster options. */
-export function addNode(command: Command): Command {
-  return addCluster(command.argument('<node>', 'node ID, such as n2'));
+const TLS_FLAGS = [
+  ['--tls-ca <file>', 'CA certificate for verifying the nodes (default: from the cluster file)', 'FULCRUM_TLS_CA'],
+  ['--tls-cert <file>', 'client certificate in PEM format', 'FULCRUM_TLS_CERT'],
+  ['--tls-key <file>', 'private key of the client certificate', 'FULCRUM_TLS_KEY'],
+  [
+    '--tls-name <name>',
+    "server name expected in the nodes' certificates (default: the node's host)",
+    'FULCRUM_TLS_NAME',
+  ],
+] as const;
+
+/**
+ * Adds the cluster and TLS options to a command that starts nodes, and so needs the cluster file. Only flags override
+ * the file's credentials, because the environment may hold those of an application or of another cluster.
+ */
+export function addClusterWithTls(command: Command): Command {
+  addCluster(command);
+  for (const [flag, help] of TLS_FLAGS) command.option(flag, help);
+  return command;
 }
 
 /** Adds `--nodes` and the cluster and TLS options. `what` completes the help text of `--nodes`. */
 export function addNodes(command: Command, what = 'to use instead of a cluster file'): Command {
-  const file = (name: string, says: string, env: string): Option => new Option(`${name} <file>`, says).env(env);
-  return addCluster(command)
-    .option('--nodes <addresses>', `gRPC addresses host:port,… ${what}`, parseAddresses)
-    .addOption(
-      file('--tls-ca', 'CA certificate for verifying the nodes (default: from the cluster file)', 'FULCRUM_TLS_CA'),
-    )
-    .addOption(file('--tls-cert', 'client certificate in PEM format', 'FULCRUM_TLS_CERT'))
-    .addOption(file('--tls-key', 'private key of the client certificate', 'FULCRUM_TLS_KEY'))
-    .addOption(
-      new Option('--tls-name <name>', "server name expected in the nodes' certificates (default: the node's host)").env(
-        'FULCRUM_TLS_NAME',
-      ),
-    );
+  addCluster(command).option('--nodes <addresses>', `gRPC addresses host:port,… ${what}`, parseAddresses);
+  for (const [flag, help, variable] of TLS_FLAGS) command.addOption(new Option(flag, help).env(variable));
+  return command;
 }
 
 export function addClient(command: Command): Command {

@@ -79,6 +79,7 @@ export function perform<Given extends readonly unknown[]>(
   return async (...given) => {
     const command = given.at(-1) as Command;
     const output = new Output(command.opts<{ readonly json?: boolean }>().json === true);
+    warnOfTwoTargets(command, output);
     try {
       process.exitCode = (await run(...(given.slice(0, -1) as unknown as Given), output)) ?? EXIT.done;
     } catch (error) {
@@ -86,6 +87,15 @@ export function perform<Given extends readonly unknown[]>(
       process.exitCode = exitCodeOf(error);
     }
   };
+}
+
+/** The CLI and the SDK give the two variables opposite precedence, and released programs rely on both orders. */
+function warnOfTwoTargets(command: Command, output: Output): void {
+  const hasAddresses = Array.isArray(command.getOptionValue('nodes'));
+  if (!process.env['FULCRUM_URL'] || command.getOptionValueSource('cluster') !== 'env' || hasAddresses) return;
+  output.warning(
+    'FULCRUM_URL and FULCRUM_CLUSTER are both set. This command uses FULCRUM_CLUSTER, but the SDK uses FULCRUM_URL. Unset one of them.',
+  );
 }
 
 /** Formats the example section of a command's --help. */

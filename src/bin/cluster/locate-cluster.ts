@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
@@ -7,6 +8,7 @@ import { clientAddress } from '../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
 import type { ClusterOptions, NodesOptions } from '../arguments.js';
+import type { Output } from '../terminal/output.js';
 
 export const FOLDER_DEFAULT = '.fulcrum';
 
@@ -29,6 +31,16 @@ interface Located extends Credentials {
 /** Whether the node addresses come from a cluster file rather than --nodes or FULCRUM_URL. */
 export function usesClusterFile({ nodes, cluster }: NodesOptions): boolean {
   return nodes === undefined && (cluster !== undefined || !process.env['FULCRUM_URL']);
+}
+
+/** Selects .fulcrum, if it exists, ahead of FULCRUM_URL. Scripts rely on this order for `status` and `top`. */
+export function preferLocalCluster(options: NodesOptions, output: Output): NodesOptions {
+  if (options.nodes !== undefined || usesClusterFile(options) || !existsSync(clusterPath(FOLDER_DEFAULT)))
+    return options;
+  output.warning(
+    `This command shows the cluster in ${FOLDER_DEFAULT} and ignores FULCRUM_URL. To use FULCRUM_URL, run it in another folder.`,
+  );
+  return { ...options, cluster: FOLDER_DEFAULT };
 }
 
 /** Resolves the command's options to node addresses and credentials for {@link connect}. */
@@ -62,7 +74,7 @@ export async function servedTls(options: NodesOptions): Promise<Tls | undefined>
  * Loads the files from --tls-ca, --tls-cert and --tls-key. Returns undefined if no TLS option is set, and throws
  * INVALID_ARGUMENT if only some are.
  */
-export async function credentialsFromFlags({
+async function credentialsFromFlags({
   tlsCa,
   tlsCert,
   tlsKey,

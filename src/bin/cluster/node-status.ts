@@ -29,8 +29,13 @@ export interface ProcessStatus {
   readonly peers: NodeReadiness['peers'];
   /** The node's consistency policy and the progress of any change to it. Absent if the node does not respond. */
   readonly policy?: NodeReadiness['stand'] | undefined;
-  readonly repair?: NodeReadiness['repair'] | undefined;
+  /** The Admin service does not report `mended`. */
+  readonly repair?: (Omit<NodeReadiness['repair'], 'mended'> & { readonly mended?: number }) | undefined;
   readonly zones?: NodeReadiness['zones'];
+}
+
+export interface ClusterStatus extends Pick<ClusterFile['topology'], 'name' | 'replicas' | 'policy'> {
+  readonly reports: readonly ProcessStatus[];
 }
 
 export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Promise<ProcessStatus> {

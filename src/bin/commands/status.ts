@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
 import { expiries, expiryWarnings } from '../../adapters/cluster-file/certificate-files.js';
-import { addCluster, type ClusterOptions } from '../arguments.js';
+import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { addNodes, type NodesOptions } from '../arguments.js';
 import { latestPolicyStatus } from '../cluster/cluster-report.js';
-import { locateCluster } from '../cluster/locate-cluster.js';
-import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
+import { locateCluster, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
+import { nodeStatus, type ClusterStatus, type ProcessStatus } from '../cluster/node-status.js';
 import { example, perform } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output, Style } from '../terminal/output.js';
@@ -18,22 +19,26 @@ This command overrides the general exit codes:
   3  no node is ready`;
 
 export function setup(command: Command): void {
-  addCluster(command)
+  addNodes(command)
     .addHelpText('after', EXIT_CODES_OF_STATUS)
-    .addHelpText('after', example('status', 'status --json', 'status && echo all is well'))
+    .addHelpText('after', example('status', 'status --nodes db1:7401 --json', 'status && echo all is well'))
     .action(perform(status));
 }
 
-async function status(options: ClusterOptions, output: Output): Promise<ExitCode> {
-  const cluster = await locateCluster(options);
-  const { name, replicas } = cluster.topology;
-  const reports = await Promise.all(cluster.topology.nodes.map((node) => nodeStatus(cluster, node)));
+async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
+  const options = preferLocalCluster(given, output);
+  const cluster = usesClusterFile(options) ? await locateCluster(options) : undefined;
+  if (cluster !== undefined && options.tlsCert !== process.env['FULCRUM_TLS_CERT'])
+    output.warning(
+      'With a cluster file, status reads /readyz and needs no certificate. Add --nodes to use the TLS flags.',
+    );
+  const { name, replicas, reports, policy: configured } = await clusterStatus(cluster, options);
   const { zones, state: reporterState } = bestConnected(reports);
   const zoneOf = (id: string): string | undefined => zones?.find((zone) => zone.nodes.includes(id))?.zone;
   const nodes = reports.map(({ zones: _zones, ...node }) => ({ ...node, zone: zoneOf(node.id) }));
   const survivesZoneLoss = zones?.every(({ survivesLoss }) => survivesLoss);
   const stand = latestPolicyStatus(nodes.map(({ policy }) => policy));
-  const { policy, epoch, settled } = stand ?? { policy: cluster.topology.policy, epoch: null, settled: null };
+  const { policy, epoch, settled } = stand ?? { policy: configured, epoch: null, settled: null };
   const claim = settled === false ? output.style.warning(' (change in progress: see fulcrum policy)') : '';
   output.result(
     {
@@ -42,7 +47,7 @@ async function status(options: ClusterOptions, output: Output): Promise<ExitCode
       policyEpoch: epoch,
       policySettled: settled,
       replicas,
-      file: cluster.file,
+      file: cluster?.file ?? null,
       nodes,
       zones,
       survivesZoneLoss,
@@ -53,14 +58,22 @@ async function status(options: ClusterOptions, output: Output): Promise<ExitCode
   );
   const isPending = ({ id, zone }: NodeTopology): boolean =>
     zone !== undefined && (zones === undefined || zone !== (zoneOf(id) ?? zone));
-  if (reporterState === 'up' && cluster.topology.nodes.some(isPending))
+  if (reporterState === 'up' && cluster?.topology.nodes.some(isPending) === true)
     output.warning('The zones in the cluster file are not in effect. Apply them with: npx fulcrum zones --apply');
-  for (const warning of expiryWarnings(await expiries(cluster), Date.now())) output.warning(warning);
+  if (cluster !== undefined)
+    for (const warning of expiryWarnings(await expiries(cluster), Date.now())) output.warning(warning);
   for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);
   const ready = nodes.filter((node) => node.ready).length;
   if (nodes.every(({ state }) => state === 'down'))
     output.note('No node is running. Start the cluster with: npx fulcrum up');
   return ready === nodes.length ? EXIT.done : ready === 0 ? EXIT.failed : EXIT.notFound;
+}
+
+async function clusterStatus(cluster: ClusterFile | undefined, options: NodesOptions): Promise<ClusterStatus> {
+  // Imported lazily, because gRPC is slow to load.
+  if (cluster === undefined) return (await import('../cluster/remote-status.js')).remoteStatus(options);
+  const { name, replicas, policy, nodes } = cluster.topology;
+  return { name, replicas, policy, reports: await Promise.all(nodes.map((node) => nodeStatus(cluster, node))) };
 }
 
 /** Returns the node that reaches the most peers. In a partition, its view is that of the larger side. */
@@ -111,7 +124,7 @@ function policyOf({ policy: stand }: ProcessStatus, style: Style): string {
 function repairOf({ repair }: ProcessStatus, style: Style): string {
   if (repair === undefined) return '-';
   if (!repair.treesComplete) return style.warning(`indexing keys (${repair.keysScanned})`);
-  const mended = repair.mended === 0 ? '' : `, ${repair.mended} keys repaired`;
+  const mended = (repair.mended ?? 0) === 0 ? '' : `, ${repair.mended} keys repaired`;
   return repair.comparing === null ? `idle${mended}` : `${repair.comparing} ${percent(repair.progress)}${mended}`;
 }
 

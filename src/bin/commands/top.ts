@@ -1,12 +1,11 @@
 import type { Command } from 'commander';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { ClusterWatch, type ClusterWatchOptions } from '../../adapters/grpc/admin/cluster-watch.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
 import { retryableRefusal } from '../../core/errors.js';
 import { addNodes, type NodesOptions } from '../arguments.js';
-import { credentialsFromFlags, locateCluster } from '../cluster/locate-cluster.js';
+import { locateCluster, locateNodes, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
 import { example, perform } from '../program.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
@@ -36,9 +35,10 @@ export function setup(command: Command): void {
 }
 
 async function top(options: TopOptions, output: Output): Promise<void> {
-  const watch = new ClusterWatch({ ...(await nodesOf(options)), clock: systemClock });
+  const watch = new ClusterWatch({ ...(await nodesOf(preferLocalCluster(options, output))), clock: systemClock });
   try {
     await waitUntil(() => watch.isWhole, FIRST_SAMPLES_MS);
+    if (watch.accessError !== undefined) throw watch.accessError;
     if (options.once === true) return showOnce(watch, output);
     await showUntilStopped(watch, output);
   } finally {
@@ -46,13 +46,13 @@ async function top(options: TopOptions, output: Output): Promise<void> {
   }
 }
 
-async function nodesOf(options: TopOptions): Promise<Omit<ClusterWatchOptions, 'clock'>> {
-  const given = await credentialsFromFlags(options);
-  if (options.nodes !== undefined) return { nodes: options.nodes.map((address) => ({ address })), credentials: given };
+async function nodesOf(options: NodesOptions): Promise<Omit<ClusterWatchOptions, 'clock'>> {
+  const { nodes: given, ...credentials } = await locateNodes(options);
+  if (!usesClusterFile(options)) return { nodes: given.map((address) => ({ address })), credentials };
   const cluster = await locateCluster(options);
   // Dial the nodes directly: their client addresses may point at a faulty proxy or a load balancer.
   const nodes = cluster.topology.nodes.map(({ id, address }) => ({ id, address }));
-  return { nodes, credentials: given ?? (await clientCredentials(cluster)) };
+  return { nodes, credentials };
 }
 
 function showOnce(watch: ClusterWatch, output: Output): void {

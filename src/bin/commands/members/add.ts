@@ -9,8 +9,8 @@ import { withNodesBehindProxies, withWellKnownPorts } from '../../../../cluster/
 import { folderOf, writeClusterFile, type ClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
 import { additionOf, nodeNamed, zonesIn, type NodeTopology } from '../../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../../core/errors.js';
-import { addCluster, type ClusterOptions } from '../../arguments.js';
-import { locateCluster } from '../../cluster/locate-cluster.js';
+import { addClusterWithTls, type ClusterOptions } from '../../arguments.js';
+import { locateCluster, locateNodes } from '../../cluster/locate-cluster.js';
 import { changeMembers } from '../../cluster/member-change.js';
 import { startLocalNode } from '../../cluster/node-control.js';
 import { example, perform } from '../../program.js';
@@ -26,7 +26,7 @@ Rebalancing continues if you press Ctrl-C. To see its progress again, repeat the
 command with the node's ID.`;
 
 export function setup(command: Command): void {
-  addCluster(command.argument('[node]', 'ID of the new node (default: the next in sequence, such as n4)'))
+  addClusterWithTls(command.argument('[node]', 'ID of the new node (default: the next in sequence, such as n4)'))
     .option('--zone <zone>', 'zone of the new node, if the cluster has zones (default: the smallest)')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('add', 'add n4 --json', 'add --zone eu'))
@@ -36,6 +36,8 @@ export function setup(command: Command): void {
 async function add(id: string | undefined, { zone, ...options }: AddOptions, output: Output): Promise<void> {
   const before = await locateCluster(options);
   refuseOtherZone(before, id, zone);
+  // Report unusable TLS flags before a node is started.
+  await locateNodes({ ...options, cluster: before.file });
   const node = isLocal(before.topology) ? await started(before, id, zone) : startedElsewhere(before, id, zone);
   // Pass the cluster file explicitly, because FULCRUM_URL may point at a different cluster.
   const members = await changeMembers(`add ${node.id}`, additionOf(node), { ...options, cluster: before.file });

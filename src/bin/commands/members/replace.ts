@@ -1,7 +1,7 @@
 import { rename } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { killAndWait } from '../../../../cluster/processes/signals.js';
-import { addNode, type ClusterOptions } from '../../arguments.js';
+import { addClusterWithTls, type ClusterOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/with-connection.js';
 import { awaitNode, findNode, startLocalNode } from '../../cluster/node-control.js';
 import { folderOf } from '../../../adapters/cluster-file/cluster-file.js';
@@ -17,7 +17,7 @@ press Ctrl-C; repeat the command to see its progress.
 For a node on another machine, start it there with an empty data folder.`;
 
 export function setup(command: Command): void {
-  addNode(command)
+  addClusterWithTls(command.argument('<node>', 'node ID, such as n2'))
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('replace n3'))
     .action(perform(replace));
@@ -26,7 +26,7 @@ export function setup(command: Command): void {
 async function replace(id: string, options: ClusterOptions, output: Output): Promise<void> {
   const { cluster, node, run } = await findNode(id, options);
   // Pass the cluster file explicitly, because FULCRUM_URL may point at a different cluster.
-  const { nodes } = await withAdmin({ cluster: cluster.file }, async (admin) => {
+  const { nodes } = await withAdmin({ ...options, cluster: cluster.file }, async (admin) => {
     await admin.checkReplaceable(id);
     return admin.members();
   });
