@@ -5,11 +5,13 @@ const STANDARD = new Set(['name', 'message', 'cause', 'stack']);
 /** Error properties that are stored even if they are not enumerable, as in DOMException and AggregateError. */
 const WELL_KNOWN = ['code', 'errors'];
 
+export function errorFieldNames(error: Error): string[] {
+  const names = new Set([...Object.keys(error), ...WELL_KNOWN.filter((name) => name in error)]);
+  return [...names].filter((name) => !STANDARD.has(name));
+}
+
 export function errorFields(error: Error): Fields {
-  const names = [...Object.keys(error), ...WELL_KNOWN.filter((name) => name in error)];
-  return Object.fromEntries(
-    names.filter((name) => !STANDARD.has(name)).map((name) => [name, Reflect.get(error, name)]),
-  );
+  return Object.fromEntries(errorFieldNames(error).map((name) => [name, Reflect.get(error, name)]));
 }
 
 /** Adds the fields to a decoded error and returns it. Also restores the prototype of an AggregateError. */

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { Packr } from 'msgpackr';
+import { valueProblem } from '../../core/limits.js';
 import type { ValueEncoding } from '../../core/register/state.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import { keepingByteOrderMarks, mayLoseByteOrderMark } from './byte-order-mark.js';
@@ -25,9 +26,16 @@ export class MsgpackValueCodec implements ValueCodec {
     const normalizer = new ValueNormalizer();
     const normal = normalizer.normalize(value);
     if (normal === undefined) throw new TypeError('undefined is not a value: store null, or delete the key');
-    const { errors } = normalizer;
+    const { errors, dropped } = normalizer;
     const bytes = errors === undefined ? this.#packr.pack(normal) : packWithErrorTrailer(this.#packr, normal, errors);
-    return { bytes, encoding: 'msgpack' };
+    if (errors !== undefined && valueProblem(bytes, 'msgpack') !== undefined) {
+      return {
+        bytes: this.#packr.pack(normal),
+        encoding: 'msgpack',
+        dropped: 'the fields of its errors, which exceed the size limit',
+      };
+    }
+    return dropped === undefined ? { bytes, encoding: 'msgpack' } : { bytes, encoding: 'msgpack', dropped };
   }
 
   decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {

@@ -4,18 +4,27 @@
  */
 import { types } from 'node:util';
 import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from '../../core/defaults.js';
-import { errorFields, type Fields } from '../../core/error-fields.js';
+import { errorFieldNames, type Fields } from '../../core/error-fields.js';
 
 const TYPED_ARRAY = /^(?:(?:Int|Uint)(?:8|16|32)|Uint8Clamped|Float(?:32|64)|Big(?:Int|Uint)64)Array$/;
+/** Bounds the work spent on parts that are then dropped, such as errors that all refer to one large cyclic object. */
+const DROPPED_ITEMS_MAX = 2 * VALUE_BYTES_MAX;
+const DROPPED = Symbol('dropped');
+
+class LimitError extends TypeError {}
 
 /**
- * Converts one value to types that msgpackr can encode. Throws a TypeError for content that encoding would lose or
- * change.
+ * Converts one value to types that msgpackr can encode. Leaves out attachments that have no encoding, such as an extra
+ * field of an array, and throws a TypeError for other content that encoding would lose or change.
  */
 export class ValueNormalizer {
   /** The custom properties of each Error in the normalized value, or undefined if no Error has any. */
   errors: Map<Error, Fields> | undefined;
+  /** Describes the first part that was left out, if any. */
+  dropped: string | undefined;
   #items = 0;
+  #droppedItems = 0;
+  #optionalDepth = 0;
 
   normalize(value: unknown, depth = 1): unknown {
     switch (typeof value) {
@@ -37,22 +46,69 @@ export class ValueNormalizer {
   #object(value: object, depth: number): unknown {
     if (Array.isArray(value)) return this.#array(value, depth);
     if (Object.getPrototypeOf(value) === Object.prototype) {
-      checkNoSymbolKeys(value);
+      this.dropped ??= symbolField(value);
       return this.#fields(value as Fields, depth);
     }
-    const json = hasCustomToJson(value) ? value.toJSON() : value;
-    if (json !== value) {
-      this.#enter(0, depth);
-      return this.normalize(json, depth + 1);
-    }
+    if (!hasCustomToJson(value)) return this.#instance(value, depth);
+    if (!isBuiltIn(value)) return this.#json(value, depth);
+    // The toJSON result of an HTTP client's error can hold functions. The error itself can still be stored.
+    const json = this.#optional(`the toJSON result of its ${classOf(value)}`, () => this.#json(value, depth));
+    return json === DROPPED ? this.#instance(value, depth) : json;
+  }
+
+  #json(value: { toJSON(): unknown }, depth: number): unknown {
+    const json = value.toJSON();
+    if (json === value) return this.#instance(value, depth);
+    this.#enter(0, depth);
+    return this.normalize(json, depth + 1);
+  }
+
+  #instance(value: object, depth: number): object {
     if (ArrayBuffer.isView(value)) return localView(value);
-    if (value instanceof Error || types.isNativeError(value) || tagOf(value) === 'DOMException') {
-      return this.#error(value as Error, depth);
-    }
+    if (isError(value)) return this.#error(value, depth);
     const builtIn = localLeaf(value) ?? this.#collection(value, depth);
-    if (builtIn === undefined) return this.#fields(instanceFields(value), depth);
-    checkNoExtraField(value, Object.keys(value)[0]);
+    if (builtIn === undefined) return this.#fields(this.#publicFields(value), depth);
+    const [extra] = Object.keys(value);
+    if (extra !== undefined) this.dropped ??= fieldOf(value, extra);
     return builtIn;
+  }
+
+  /** Returns the public fields of a class instance, or of a plain object that has no prototype or a foreign one. */
+  #publicFields(value: object): Fields {
+    const prototype = Object.getPrototypeOf(value) as object | null;
+    if (prototype === null || Object.getPrototypeOf(prototype) === null) {
+      this.dropped ??= symbolField(value);
+      return { ...value };
+    }
+    const isPromise = typeof (value as Fields)['then'] === 'function';
+    if (Object.keys(value).length === 0) {
+      const advice = isPromise ? 'await it' : 'convert it to plain data';
+      throw new TypeError(`a ${classOf(value)} has no fields that could be stored: ${advice}`);
+    }
+    if (isPromise || types.isBoxedPrimitive(value) || types.isWeakMap(value) || types.isWeakSet(value)) {
+      this.dropped ??= `the ${isPromise ? 'awaited result' : 'internal content'} of its ${classOf(value)}`;
+    }
+    return { ...value };
+  }
+
+  /**
+   * Converts a part that the value can be stored without, or returns DROPPED. A cycle or an exceeded limit drops the
+   * outermost such part, because dropping the innermost one would store the cycle unrolled up to the nesting limit.
+   */
+  #optional<T>(part: string, convert: () => T): T | typeof DROPPED {
+    const [items, dropped] = [this.#items, this.dropped];
+    this.#optionalDepth += 1;
+    try {
+      if (this.#droppedItems <= DROPPED_ITEMS_MAX) return convert();
+    } catch (error) {
+      if (error instanceof LimitError && this.#optionalDepth > 1) throw error;
+      this.#droppedItems += Math.min(this.#items - items, VALUE_BYTES_MAX);
+      this.#items = items;
+    } finally {
+      this.#optionalDepth -= 1;
+    }
+    this.dropped = dropped ?? part;
+    return DROPPED;
   }
 
   /**
@@ -60,10 +116,10 @@ export class ValueNormalizer {
    * oversized values, such as huge sparse arrays, before encoding.
    */
   #enter(items: number, depth: number): void {
-    if (depth > NESTING_MAX) throw new TypeError(`it contains itself, or is nested more than ${NESTING_MAX} deep`);
+    if (depth > NESTING_MAX) throw new LimitError(`it contains itself, or is nested more than ${NESTING_MAX} deep`);
     this.#items += items;
     if (this.#items <= VALUE_BYTES_MAX) return;
-    throw new TypeError(
+    throw new LimitError(
       `a value is at most ${VALUE_BYTES_MAX} bytes; this one has more items than that, or contains itself`,
     );
   }
@@ -79,8 +135,9 @@ export class ValueNormalizer {
       if (!Object.is(normal, item)) (copy ??= Array.from(array))[index] = normal;
     }
     // Object.values is much cheaper than Object.keys, which creates a string for each index.
-    if (Object.values(array).length + holes > array.length) checkNoExtraField(array, Object.keys(array).at(-1));
-    return copy ?? array;
+    if (Object.values(array).length + holes <= array.length) return copy ?? array;
+    this.dropped ??= fieldOf(array, Object.keys(array)[array.length - holes]!);
+    return copy ?? Array.from(array);
   }
 
   #fields(fields: Fields, depth: number): Fields {
@@ -110,26 +167,29 @@ export class ValueNormalizer {
     const copy = isMap
       ? new Map((items as [unknown, unknown][]).map(([key, item]) => [convert(key), convert(item)]))
       : new Set(items.map(convert));
-    if (copy.size === items.length) return copy;
-    throw new TypeError(`two keys of a ${classOf(value)} have the same toJSON result. Store an array of entries`);
+    if (copy.size < items.length) this.dropped ??= `the keys of its ${classOf(value)} that repeat a toJSON result`;
+    return copy;
   }
 
   #error(error: Error, depth: number): Error {
     this.#enter(1, depth);
     const { name, message, cause } = error as unknown as Fields;
-    const extra = { ...errorFields(error) };
+    const extra = errorFieldNames(error);
     const copy = new Error('', { cause: this.normalize(cause, depth + 1) });
     // Store unusual error names as an extra field. msgpackr picks a constructor by name when decoding, which fails for
     // AggregateError and for names such as "toString".
     if (typeof name === 'string' && name !== 'AggregateError' && !(name in Object.prototype))
       copy.name = checkText(name);
-    else extra['name'] = name;
+    else extra.push('name');
     if (typeof message === 'string') copy.message = checkText(message);
-    else extra['message'] = message;
-    if (Object.keys(extra).length > 0) {
-      const fields = this.#fields(extra, depth);
-      (this.errors ??= new Map()).set(copy, fields);
+    else extra.push('message');
+    const fields = {};
+    for (const field of extra) {
+      const convert = (): Fields => this.#fields({ [field]: Reflect.get(error, field) as unknown }, depth);
+      const converted = this.#optional(fieldOf(error, field), convert);
+      if (converted !== DROPPED) Object.assign(fields, converted);
     }
+    if (Object.keys(fields).length > 0) (this.errors ??= new Map()).set(copy, fields);
     return copy;
   }
 }
@@ -157,18 +217,12 @@ function localView(view: ArrayBufferView): ArrayBufferView {
   return Object.defineProperty(new Uint8Array(buffer, byteOffset, byteLength), 'constructor', { value: constructor });
 }
 
-/** Returns the public fields of a class instance, or of a plain object that has no prototype or a foreign one. */
-function instanceFields(value: object): Fields {
-  const prototype = Object.getPrototypeOf(value) as object | null;
-  if (prototype === null || Object.getPrototypeOf(prototype) === null) {
-    checkNoSymbolKeys(value);
-    return { ...value };
-  }
-  const isPromise = typeof (value as Fields)['then'] === 'function';
-  const isOpaque = types.isBoxedPrimitive(value) || types.isWeakMap(value) || types.isWeakSet(value);
-  if (!isPromise && !isOpaque && Object.keys(value).length > 0) return { ...value };
-  const advice = isPromise ? 'await it' : 'convert it to plain data';
-  throw new TypeError(`a ${classOf(value)} has no fields that could be stored: ${advice}`);
+function isError(value: object): value is Error {
+  return value instanceof Error || types.isNativeError(value) || tagOf(value) === 'DOMException';
+}
+
+function isBuiltIn(value: object): boolean {
+  return isError(value) || types.isSet(value) || types.isMap(value) || types.isDate(value) || types.isRegExp(value);
 }
 
 /** Returns whether an object has a toJSON method other than the built-in ones of Date and Buffer. */
@@ -185,17 +239,16 @@ function checkText(text: string): string {
   throw new TypeError('a text must be valid Unicode: this one holds half of a surrogate pair. Store it as bytes');
 }
 
-function checkNoSymbolKeys(value: object): void {
+/** Describes the first enumerable field whose name is a symbol, if any. */
+function symbolField(value: object): string | undefined {
   for (const symbol of Object.getOwnPropertySymbols(value)) {
-    if (!Object.prototype.propertyIsEnumerable.call(value, symbol)) continue;
-    throw new TypeError(`the field ${symbol.toString()} would be lost. Use a string instead of a symbol as its name`);
+    if (Object.prototype.propertyIsEnumerable.call(value, symbol)) return `the field ${symbol.toString()}`;
   }
+  return undefined;
 }
 
-function checkNoExtraField(value: object, name: string | undefined): void {
-  if (name === undefined) return;
-  const field = `the field ${JSON.stringify(name)} of this ${classOf(value)}`;
-  throw new TypeError(`${field} would be lost. Store a copy without it, or put both in a plain object`);
+function fieldOf(value: object, name: string): string {
+  return `the field ${JSON.stringify(name)} of its ${classOf(value)}`;
 }
 
 function classOf(value: object): string {

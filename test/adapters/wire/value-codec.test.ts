@@ -151,21 +151,51 @@ test('a class instance is stored as its toJSON result or its fields, and the arg
 
 test('a value that encoding would alter is rejected, and later values still encode correctly', (t) => {
   for (const [value, message] of [
-    [Object.assign(new Map(), { limit: 3 }), /"limit" of this Map/],
-    [Object.assign(new Date(), { zone: 'UTC' }), /"zone" of this Date/],
-    [Object.assign(new Array<number>(1), { total: 9 }), /"total" of this Array/],
-    [{ [Symbol('id')]: 1 }, /Symbol\(id\)/],
     [{ a: 1, __keys__: 2 }, /__keys__/],
-    [Object('text'), /String has no fields/],
+    [Object(1), /Number has no fields/],
     [runInNewContext('Promise.resolve()'), /await it/],
     [new URLSearchParams('a=1'), /no fields/],
-    [Object.assign(new Error('x'), { retry: () => 1 }), /function/],
     [new Wrapper('\ud800'), /surrogate/],
     [new Wrapper(undefined), /undefined is not a value/],
-    [new Set([new Wrapper(1), new Wrapper(1)]), /same toJSON result/],
     [new Array(2 ** 31), /at most 1048576 bytes/],
   ] as [unknown, RegExp][]) {
     t.throws(() => codec.encode(value), { message });
     t.deepEqual(roundTrip({ a: 1 }), { a: 1 });
   }
+});
+
+const errorWith = (fields: object): Error => Object.assign(new Error('x'), fields);
+const cyclic = <T extends object>(value: T): T => Object.assign(value, { self: value, again: value });
+
+test('a value with an attachment that has no encoding is stored as in 0.1.0, and the dropped part is named', (t) => {
+  const unreadable = { enumerable: true, get: (): unknown => JSON.parse('{') };
+  for (const [value, part] of [
+    [/(\d+)-(\d+)/.exec('2024-03'), /"index" of its Array/],
+    [Object.assign(new Array<number>(1), { total: 9 }), /"total" of its Array/],
+    [cyclic([1]), /"self" of its Array/],
+    [Object.assign(new Map([[1, 2]]), { limit: 3 }), /"limit" of its Map/],
+    [Object.assign(new Date(5), { zone: 'UTC' }), /"zone" of its Date/],
+    [{ a: 1, [Symbol('id')]: 1 }, /Symbol\(id\)/],
+    [Object('text'), /content of its String/],
+    [Object.assign(Promise.resolve(), { id: 1 }), /awaited result/],
+    [new Set([new Wrapper(1), new Wrapper(1)]), /repeat a toJSON result/],
+    [errorWith({ retry: () => 1 }), /"retry" of its Error/],
+    [errorWith({ request: cyclic({}) }), /"request"/],
+    [cyclic(new Error('x')), /"self"/],
+    [errorWith({ toJSON: () => ({ transform: () => 1 }) }), /toJSON result of its Error/],
+    [errorWith({ body: 'x'.repeat(2 ** 21) }), /size limit/],
+    [Object.defineProperty(new Error('x'), 'body', unreadable), /"body"/],
+  ] as [unknown, RegExp][]) {
+    t.regex(codec.encode({ value }).dropped ?? '', part);
+    deepStrictEqual(roundTrip({ value }), released.unpack(released.pack({ value })));
+  }
+});
+
+test('dropping one field of an error keeps its other fields and those of other errors', (t) => {
+  const inner = errorWith({ retry: () => 1, code: 'INNER' });
+  const rows = Object.assign([1], { failure: errorWith({ code: 'EXTRA' }) });
+  const stored = roundTrip([rows, errorWith({ request: cyclic({}), inner, code: 'OUTER' })]);
+  const whole = [[1], errorWith({ inner: errorWith({ code: 'INNER' }), code: 'OUTER' })];
+  deepStrictEqual(stored, roundTrip(whole));
+  t.is(codec.encode(whole).dropped, undefined);
 });
