@@ -6,6 +6,7 @@ import { checkedTls } from '../src/adapters/cluster-file/tls-files.js';
 import { GrpcPipeTransport } from '../src/adapters/grpc/grpc-pipe.js';
 import { lazyChangeTransport } from '../src/adapters/grpc/watch/lazy-transport.js';
 import { hmacCursorSeal } from '../src/adapters/system/cursor-signing.js';
+import { warnOnce } from '../src/adapters/system/process-warnings.js';
 import { systemClock } from '../src/adapters/system/system-clock.js';
 import { systemRandom } from '../src/adapters/system/system-random.js';
 import { MsgpackValueCodec } from '../src/adapters/wire/value-codec.js';
@@ -36,6 +37,7 @@ export async function connectRouted(options: RoutedOptions, route: (address: str
       random: systemRandom,
       codec: new MsgpackValueCodec(),
       seal: hmacCursorSeal,
+      warn: warnOnce,
       transport: { open: (address, ...args) => pipes.open(route(address), ...args) },
       changes: { follow: (address, ...args) => changes.follow(route(address), ...args) },
     });

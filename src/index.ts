@@ -9,10 +9,11 @@ import { GrpcPipeTransport } from './adapters/grpc/grpc-pipe.js';
 import { lazyChangeTransport } from './adapters/grpc/watch/lazy-transport.js';
 import { systemClock } from './adapters/system/system-clock.js';
 import { systemRandom } from './adapters/system/system-random.js';
+import { warnOnce } from './adapters/system/process-warnings.js';
 import { hmacCursorSeal } from './adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from './adapters/wire/value-codec.js';
 import { Admin } from './client/admin.js';
-import { snapshot } from './client/calls/copy-arguments.js';
+import { captureOptions, snapshot } from './client/calls/copy-arguments.js';
 import { Client, type ClientDeps } from './client/client.js';
 import { CLIENT, type ClientOptions } from './client/calls/options.js';
 import { refuse, settingsOf } from './client/calls/settings.js';
@@ -54,6 +55,7 @@ export type {
 } from './core/live/live-sample.js';
 export type { GetResult, MutateResult } from './client/results.js';
 export type { Entry } from './client/calls/batch.js';
+export type { PutEntry } from './client/calls/put-entry.js';
 export type { ClientEvent, ClientListener } from './client/events.js';
 export type { CallMetrics, ClientMetrics, LatencySummary, NodeMetrics } from './client/metrics.js';
 export type { Attributes, CallEnd, CallHook, CallObserver, CallStart } from './client/telemetry.js';
@@ -158,7 +160,7 @@ const SYSTEM_DEPS = { clock: systemClock, random: systemRandom };
 export async function connect(options: ConnectOptions | string = {}): Promise<Client> {
   const asked: ConnectOptions = typeof options === 'string' ? parseTarget(options) : options;
   checkOptions('connect', asked, CONNECT);
-  const { waitForReadyMs = 0, ...rest } = snapshot(asked);
+  const { waitForReadyMs = 0, ...rest } = withoutUndefined(snapshot(asked));
   await waitForReady(() => openClient({ ...rest, onCall: undefined }), waitForReadyMs, systemClock);
   return openClient(rest);
 }
@@ -169,7 +171,7 @@ async function openClient(asked: ConnectOptions): Promise<Client> {
   const { nodes, attemptTimeoutMs, transport, changes } = backend;
   const settings = settingsOf({ attemptTimeoutMs, ...asked }, nodes);
   const codec = new MsgpackValueCodec();
-  return Client.open(settings, { ...SYSTEM_DEPS, codec, seal: hmacCursorSeal, transport, changes });
+  return Client.open(settings, { ...SYSTEM_DEPS, codec, seal: hmacCursorSeal, transport, changes, warn: warnOnce });
 }
 
 /** The nodes and transports of a backend, either Fulcrum or Cassandra. */
@@ -211,7 +213,7 @@ async function cassandraBackend(url: string, { discover, nearCache, ...asked }: 
  */
 export async function connectAdmin(options: AdminConnectOptions = {}): Promise<Admin> {
   checkOptions('connectAdmin', options, TARGET_OPTIONS);
-  const { nodes, credentials } = await resolveTarget(snapshot(options));
+  const { nodes, credentials } = await resolveTarget(withoutUndefined(snapshot(options)));
   // Imported lazily, because loading the admin protos would more than double an ordinary client's connect time.
   const { AdminClient } = await import('./adapters/grpc/admin/admin-client.js');
   const codec = new MsgpackValueCodec();
@@ -229,9 +231,15 @@ export async function connectAdmin(options: AdminConnectOptions = {}): Promise<A
  */
 export async function watchCluster(options: AdminConnectOptions = {}): Promise<ClusterWatch> {
   checkOptions('watchCluster', options, TARGET_OPTIONS);
-  const { nodes, credentials } = await resolveTarget(snapshot(options));
+  const { nodes, credentials } = await resolveTarget(withoutUndefined(snapshot(options)));
   const { ClusterWatch } = await import('./adapters/grpc/admin/cluster-watch.js');
   return new ClusterWatch({ nodes, clock: systemClock, credentials });
+}
+
+/** Removes undefined options, which would otherwise replace the settings of a connection string or backend. */
+function withoutUndefined(options: ConnectOptions): ConnectOptions {
+  const entries = Object.entries(captureOptions(options, CONNECT));
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }
 
 function parseTarget(text: string): ConnectOptions {

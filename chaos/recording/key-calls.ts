@@ -1,10 +1,11 @@
 /** Records single-key calls and batches: one operation for each key. */
-import { isList, type Entry, type PutEntry } from '../../src/client/calls/batch.js';
+import { isList, type Entry } from '../../src/client/calls/batch.js';
 import type { GetOptions, PutManyOptions } from '../../src/client/calls/options.js';
 import type { Client } from '../../src/client/client.js';
 import type { GetResult, MutateResult } from '../../src/client/results.js';
 import type { Session } from '../../src/client/session/session.js';
 import { labelOf, type InvokeFields, type PendingOperation, type HistoryWriter } from '../history-writer.js';
+import { entryOptions, type PutEntry } from '../../src/client/calls/put-entry.js';
 
 /** Maps each single-key client method to the operation kind that is recorded in the history. */
 const KINDS = { get: 'get', put: 'put', compareAndSet: 'cas', create: 'create', delete: 'delete' } as const;
@@ -45,8 +46,11 @@ export function recordedBatches(client: Client, writer: HistoryWriter): Pick<Cli
       return recordEntries(begun, client.getMany<T>(keys, options));
     },
     putMany(entries: readonly PutEntry[], options?: PutManyOptions) {
-      const begin = (entry: PutEntry | null): PendingOperation =>
-        writer.begin(entry?.key ?? '', 'put', invokeFieldsOf({ ttlMs: options?.ttlMs }, entry?.value));
+      const begin = (entry: PutEntry | null): PendingOperation => {
+        const used = entry ? entryOptions(entry, options?.ttlMs) : {};
+        const kind = used.expect === undefined ? 'put' : 'cas';
+        return writer.begin(entry?.key ?? '', kind, invokeFieldsOf(used, entry?.value));
+      };
       return recordEntries(isList(entries) ? entries.map(begin) : [], client.putMany(entries, options));
     },
   };

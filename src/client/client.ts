@@ -29,6 +29,7 @@ import { cacheInvalidator } from './watch/cache-invalidation.js';
 import type { KeyListener } from './watch/key-listener.js';
 import { Watches } from './watch/watches.js';
 import type { WatchOptions } from './watch/watch-options.js';
+import type { Warn } from '../core/warnings.js';
 
 const ANY_LEVEL = {};
 
@@ -36,6 +37,8 @@ export interface ClientDeps extends Omit<EngineDeps, 'client'> {
   readonly codec: ValueCodec;
   readonly seal: CursorSigner;
   readonly changes: ChangeTransport;
+  /** Receives warnings about the application's arguments. Default: they are discarded. */
+  readonly warn?: Warn;
   /** For a client embedded in a node: reads the local replica synchronously, or returns undefined if it cannot. */
   readonly atHand?: (key: string) => ValueReply | undefined;
 }
@@ -131,7 +134,7 @@ export class Client extends KeyCalls {
    * for await (const { key, value } of client.scan({ prefix: 'user/' })) console.log(key, value);
    */
   scan<T = unknown>(options: ScanOptions = {}): AsyncGenerator<ScanItem<T>, void, undefined> {
-    checkOptions('scan', options, SCAN);
+    checkOptions('scan', options, SCAN, this.dispatch.warn);
     return this.#scanner.scan(options) as AsyncGenerator<ScanItem<T>, void, undefined>;
   }
 
@@ -152,7 +155,7 @@ export class Client extends KeyCalls {
    * if (pagination.hasMore) await client.page({ prefix: 'user/', limit: 20, cursor: pagination.nextCursor });
    */
   async page<T = unknown>(options: PageOptions = {}): Promise<Page<T>> {
-    checkOptions('page', options, PAGE);
+    checkOptions('page', options, PAGE, this.dispatch.warn);
     return this.#scanner.page(options) as Promise<Page<T>>;
   }
 
@@ -242,7 +245,7 @@ export class Client extends KeyCalls {
 
   /** Internal, for the Redis endpoint: reports changed keys without values. Returns a function that unsubscribes. */
   followKeys(listener: KeyListener): () => void {
-    return this.#watches.follow(listener);
+    return this.#watches.followUserKeys(listener);
   }
 
   /**
@@ -251,7 +254,7 @@ export class Client extends KeyCalls {
    */
   listKeys(options: ListKeysOptions = {}): AsyncGenerator<readonly string[], void, undefined> {
     return listKeys(
-      { engine: this.#engine, clock: this.#deps.clock },
+      { engine: this.#engine, clock: this.#deps.clock, codec: this.#deps.codec },
       { timeoutMs: this.#settings.timeoutMs, ...options },
     );
   }

@@ -1,16 +1,16 @@
 /** The client's read and write methods, for single keys and batches. */
 import { checkOptions } from '../core/option-names.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
-import { getMany, putMany, type Entry, type PutEntry } from './calls/batch.js';
+import { getMany, putMany, type Entry } from './calls/batch.js';
 import type { Waiter } from './calls/calls.js';
 import { Dispatch } from './calls/dispatch.js';
 import type { Engine } from './calls/engine.js';
 import {
-  CALL,
   COMPARE_AND_SET,
   DELETE,
   GET,
   PUT,
+  RESOLVE,
   type CallOptions,
   type CompareAndSetOptions,
   type CreateOptions,
@@ -22,12 +22,14 @@ import {
 } from './calls/options.js';
 import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
 import { checkKey, type Settings } from './calls/settings.js';
-import { UNCONDITIONAL, expectationOf } from './calls/writes.js';
+import { UNCONDITIONAL, expectationOf, optionalExpectation } from './calls/writes.js';
 import type { GetResult, MutateResult } from './results.js';
 import { resolveOpId } from './update/idempotent-update.js';
 import type { UpdateContext } from './update/key-requests.js';
 import type { Change, UpdateResult } from './update/types.js';
 import { Updater } from './update/updater.js';
+import type { Warn } from '../core/warnings.js';
+import type { PutEntry } from './calls/put-entry.js';
 
 const NO_OPTIONS: GetOptions = Object.freeze({});
 
@@ -37,9 +39,13 @@ export abstract class KeyCalls {
   protected readonly updater: Updater;
   readonly #seal: CursorSigner;
 
-  protected constructor(settings: Settings, engine: Engine, parts: Omit<UpdateContext, 'dispatch'>) {
+  protected constructor(
+    settings: Settings,
+    engine: Engine,
+    parts: Omit<UpdateContext, 'dispatch'> & { readonly warn?: Warn },
+  ) {
     this.#engine = engine;
-    this.dispatch = new Dispatch(settings, engine, parts.codec);
+    this.dispatch = new Dispatch(settings, engine, parts.codec, parts.warn);
     this.updater = new Updater(settings, { ...parts, dispatch: this.dispatch });
     this.#seal = parts.seal;
   }
@@ -55,7 +61,7 @@ export abstract class KeyCalls {
    */
   get<T = unknown>(key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
-      checkOptions('get', options, GET);
+      checkOptions('get', options, GET, this.dispatch.warn);
       const waiter = { resolve, reject } as Waiter<GetResult>;
       this.dispatch.get(key, options, this.dispatch.deadline(options), waiter);
     });
@@ -75,7 +81,7 @@ export abstract class KeyCalls {
    */
   put(key: string, value: unknown, options: PutOptions = NO_OPTIONS): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      checkOptions('put', options, PUT);
+      checkOptions('put', options, PUT, this.dispatch.warn);
       this.dispatch.put(key, value, UNCONDITIONAL, options, this.dispatch.deadline(options), { resolve, reject });
     });
   }
@@ -93,7 +99,7 @@ export abstract class KeyCalls {
   compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
       const expect = expectationOf((options as CompareAndSetOptions | undefined)?.expect);
-      checkOptions('compareAndSet', options, COMPARE_AND_SET);
+      checkOptions('compareAndSet', options, COMPARE_AND_SET, this.dispatch.warn);
       const terms = { expect, keepExpiry: options.keepExpiry };
       this.dispatch.put(key, value, terms, options, this.dispatch.deadline(options), { resolve, reject });
     });
@@ -106,9 +112,14 @@ export abstract class KeyCalls {
    * @example
    * await client.create('username/ada', { userId: 1 });
    */
-  async create(key: string, value: unknown, options: CreateOptions = NO_OPTIONS): Promise<MutateResult> {
-    checkOptions('create', options, PUT);
-    return this.compareAndSet(key, value, { ...options, expect: 'absent' });
+  create(key: string, value: unknown, options: CreateOptions = NO_OPTIONS): Promise<MutateResult> {
+    return new Promise((resolve, reject) => {
+      checkOptions('create', options, PUT, this.dispatch.warn);
+      this.dispatch.put(key, value, { expect: 'absent' }, options, this.dispatch.deadline(options), {
+        resolve,
+        reject,
+      });
+    });
   }
 
   /**
@@ -120,8 +131,8 @@ export abstract class KeyCalls {
    */
   delete(key: string, options: DeleteOptions = NO_OPTIONS): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      checkOptions('delete', options, DELETE);
-      const expect = options.expect === undefined ? null : expectationOf(options.expect);
+      checkOptions('delete', options, DELETE, this.dispatch.warn);
+      const expect = optionalExpectation('delete', options, this.dispatch.warn);
       const deadlineMs = this.dispatch.deadline(options);
       this.dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, { resolve, reject });
     });
@@ -163,7 +174,7 @@ export abstract class KeyCalls {
 
   /**
    * Writes several keys independently and in no particular order; this is not a transaction. Returns one entry per key,
-   * like {@link getMany}.
+   * like {@link getMany}. An entry may have its own `ttlMs`, `opId`, `expect` and `keepExpiry`.
    *
    * @throws INVALID_ARGUMENT if `entries` is not an array or the options are invalid.
    * @example
@@ -176,7 +187,7 @@ export abstract class KeyCalls {
 
   /**
    * Determines the outcome of a write whose reply was lost. `operation` is the write's `opId` or the `operation` of its
-   * error, from any process.
+   * error, from any process. The call chooses the levels of its own reads, and ignores `level` with a warning.
    *
    * The call never applies the write. A write that has not been applied is fenced, so `notApplied` is final. If you
    * still want a write with an `opId` to happen, send it again instead of resolving it.
@@ -188,7 +199,7 @@ export abstract class KeyCalls {
    * if (outcome === 'notApplied') await client.put('order/7', order);
    */
   async resolve(key: string, operation: string, options: CallOptions = NO_OPTIONS): Promise<Resolution> {
-    checkOptions('resolve', options, CALL);
+    checkOptions<Omit<CallOptions, 'level'>>('resolve', options, RESOLVE, this.dispatch.warn);
     checkKey(key);
     const sought = parseWriteRef(key, operation);
     const deadlineMs = this.dispatch.deadline(options);

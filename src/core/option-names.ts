@@ -1,19 +1,21 @@
 /** Rejects unknown option names at run time. In plain JavaScript, a typo such as `ttl` for `ttlMs` would be ignored. */
 import type { FulcrumError } from './errors.js';
 import { invalidArgument } from './errors.js';
-import { isSharedOption, riskOfIgnoring } from './shared-options.js';
+import { ignoredOptionWarning, isSharedOption, riskOfIgnoring } from './shared-options.js';
+import type { Warn } from './warnings.js';
 
 /** The set of an options type's keys. The compiler checks that it is exact. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 /**
  * Throws INVALID_ARGUMENT if `options` is not an object or has an option that `what` does not support. Data calls also
- * accept each other's options (shared-options.ts).
+ * accept each other's options (shared-options.ts), and report each ignored one to `warn`.
  */
 export function checkOptions<Options extends object>(
   what: string,
   options: Options,
   names: OptionNames<Options>,
+  warn?: Warn,
 ): void {
   const given: unknown = options;
   if (typeof given !== 'object' || given === null) {
@@ -26,6 +28,8 @@ export function checkOptions<Options extends object>(
     if (!isSharedOption(what, name)) throw unknownOption(what, name, Object.keys(names));
     const risk = riskOfIgnoring(what, name, given as Record<string, unknown>);
     if (risk !== undefined) throw invalidArgument(`${what} has no option "${name}": ${risk}. Nothing was written.`);
+    const warning = ignoredOptionWarning(what, name, Reflect.get(given, name));
+    if (warning !== undefined) warn?.('FULCRUM_IGNORED_OPTION', warning);
   }
 }
 

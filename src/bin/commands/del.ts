@@ -23,6 +23,8 @@ export function setup(command: Command): void {
 
 async function del(key: string, options: DelOptions, output: Output): Promise<void> {
   const { level, opId, expect } = options;
-  const deleted = await withClient(options, (client) => client.delete(key, { level, opId, expect }));
+  const deleted = await withClient(options, (client) =>
+    client.delete(key, { level, opId, ...(expect !== undefined && { expect }) }),
+  );
   showWritten(key, deleted, deleted.existed === false ? `${key} had no value` : `deleted ${key}`, output);
 }

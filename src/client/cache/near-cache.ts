@@ -107,7 +107,7 @@ export class NearCache {
 
   /** Reads a key through the cache. Rejects like `client.get` unless `fallbackMs` allows a stale value. */
   async get<T = unknown>(key: string, options: CachedGetOptions = {}): Promise<CachedResult<T>> {
-    checkOptions('nearCache.get', options, CACHED_GET);
+    checkOptions('nearCache.get', options, CACHED_GET, this.#deps.dispatch.warn);
     checkKey(key);
     const signal = signalOf(options);
     const maxAgeMs = options.maxAgeMs === undefined ? this.#settings.maxAgeMs : checkAge(options.maxAgeMs);

@@ -1,5 +1,4 @@
 /** Implements `getMany` and `putMany`. Each entry succeeds or fails independently. */
-import type { EncodedValue } from '../../ports/value-codec.js';
 import { BacklogEstimator } from './backlog-estimator.js';
 import { captureOptions } from './copy-arguments.js';
 import { checkOptions } from '../../core/option-names.js';
@@ -10,6 +9,7 @@ import type { Dispatch } from './dispatch.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkTtl } from './writes.js';
 import { FulcrumError } from '../../core/errors.js';
+import { entryWrite, type EntryWrite, type PutEntry } from './put-entry.js';
 
 /** The result or error for one key of a `getMany` or `putMany` call. */
 export type Entry<R> =
@@ -83,7 +83,7 @@ export function runBatch<R>(
 
 export function getMany(dispatch: Dispatch, keys: readonly string[], options: GetOptions): Promise<Entry<GetResult>[]> {
   if (!isList(keys)) refuse('getMany takes an array of keys');
-  checkOptions('getMany', options, GET);
+  checkOptions('getMany', options, GET, dispatch.warn);
   const captured = captureOptions(options, GET);
   const deadline = checked(dispatch, captured);
   const ownKeys = [...keys];
@@ -94,43 +94,35 @@ export function getMany(dispatch: Dispatch, keys: readonly string[], options: Ge
   );
 }
 
-export interface PutEntry {
-  readonly key: string;
-  readonly value: unknown;
-}
-
 export function putMany(
   dispatch: Dispatch,
   entries: readonly PutEntry[],
   options: PutManyOptions,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(entries)) refuse('putMany takes an array of { key, value }');
-  if ('opId' in options)
-    refuse(
-      'putMany does not accept an opId, which identifies a single write. Call put with a separate opId for each key',
-    );
-  checkOptions('putMany', options, PUT_MANY);
+  checkOptions('putMany', options, PUT_MANY, dispatch.warn);
   const captured = captureOptions(options, PUT_MANY);
-  const ttlMs = checkTtl(captured.ttlMs);
+  checkTtl(captured.ttlMs);
   const deadline = checked(dispatch, captured);
   const keys = Array.from(entries, (entry: PutEntry | undefined) => entry?.key ?? '');
-  const values: (EncodedValue | FulcrumError | undefined)[] = Array.from(entries, (entry) => encoded(dispatch, entry));
+  const writes: (EntryWrite | FulcrumError | undefined)[] = Array.from(entries, (entry) =>
+    writeOrError(dispatch, entry, captured.ttlMs),
+  );
   const start: StartEntry<MutateResult> = (index, waiter) => {
-    const value = values[index]!;
+    const write = writes[index]!;
     // Drop the reference, so that the encoded value can be garbage collected as soon as its write has ended.
-    values[index] = undefined;
-    if (value instanceof FulcrumError) throw value;
-    const mutation = { kind: 'put', value: value.bytes, encoding: value.encoding, ttlMs, expect: null } as const;
-    dispatch.mutate(keys[index]!, mutation, captured, deadline.deadlineMs, waiter);
+    writes[index] = undefined;
+    if (write instanceof FulcrumError) throw write;
+    const { mutation, opId } = write;
+    const own = opId === undefined ? captured : { ...captured, opId };
+    dispatch.mutate(keys[index]!, mutation, own, deadline.deadlineMs, waiter);
   };
   return runBatch(keys, start, deadline);
 }
 
-/** Returns an encoded copy of a `putMany` entry's value, or the error if the entry is invalid. */
-function encoded(dispatch: Dispatch, entry: unknown): EncodedValue | FulcrumError {
+function writeOrError(dispatch: Dispatch, entry: unknown, ttlMs: number | undefined): EntryWrite | FulcrumError {
   try {
-    if (typeof entry !== 'object' || entry === null) refuse('each putMany entry must be an object { key, value }');
-    return dispatch.encode((entry as PutEntry).value);
+    return entryWrite(dispatch, entry, ttlMs);
   } catch (error) {
     if (error instanceof FulcrumError) return error;
     throw error;

@@ -14,6 +14,7 @@ import type { Engine } from './engine.js';
 import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkVersion, ttlOf, writeOf, type WriteConditions, type Write } from './writes.js';
+import type { Warn } from '../../core/warnings.js';
 
 /** Extra read parameters that only sessions set. */
 interface ReadConstraints {
@@ -45,6 +46,7 @@ export class Dispatch {
     private readonly settings: Pick<Settings, 'level' | 'timeoutMs'>,
     private readonly engine: Engine,
     private readonly codec: ValueCodec,
+    readonly warn: Warn = () => undefined,
   ) {}
 
   get(
@@ -138,6 +140,11 @@ export class Dispatch {
       refuse(`this value cannot be stored: ${cause instanceof Error ? cause.message : String(cause)}`, cause);
     }
     const problem = valueProblem(encoded.bytes, encoded.encoding);
-    return problem === undefined ? encoded : refuse(problem);
+    if (problem !== undefined) refuse(problem);
+    if (encoded.dropped !== undefined) {
+      const remedy = 'Convert the value to plain data that holds the parts you need';
+      this.warn('FULCRUM_VALUE_PART_DROPPED', `A value is stored without ${encoded.dropped}. ${remedy}.`);
+    }
+    return encoded;
   }
 }

@@ -158,7 +158,7 @@ export interface PutOptions extends MutateOptions {
   readonly ttlMs?: number | undefined;
 }
 
-/** `putMany` has no `opId`, because an idempotency key identifies a single write. */
+/** An `opId` identifies a single write, so `putMany` takes it on each entry instead. */
 export type PutManyOptions = Omit<PutOptions, 'opId'>;
 export type CreateOptions = PutOptions;
 
@@ -195,6 +195,7 @@ export interface UpdateOptions extends CallOptions {
 
 export const CALL: OptionNames<CallOptions> = { level: true, timeoutMs: true, signal: true };
 export const GET: OptionNames<GetOptions> = { ...CALL, allowStale: true, knownVersion: true };
+export const RESOLVE: OptionNames<Omit<CallOptions, 'level'>> = { timeoutMs: true, signal: true };
 const MUTATE: OptionNames<MutateOptions> = { ...CALL, opId: true };
 export const PUT: OptionNames<PutOptions> = { ...MUTATE, ttlMs: true };
 export const PUT_MANY: OptionNames<PutManyOptions> = { ...CALL, ttlMs: true };

@@ -8,6 +8,7 @@ import { formOf, type Policy } from '../../core/policy.js';
 import { parseVersion, type Version } from '../../core/register/version.js';
 import { refuse } from './settings.js';
 import type { MutateOptions, PutOptions } from './options.js';
+import type { Warn } from '../../core/warnings.js';
 
 /** The parameters of a write, excluding the key. */
 export interface Write {
@@ -67,6 +68,23 @@ export function expectationOf(expect: unknown): Expectation {
   return (
     versionIn(expect) ?? refuse(`expect must be the version of an earlier result, or "absent", not ${String(expect)}`)
   );
+}
+
+/**
+ * Parses the `expect` of a write that may be unconditional. An explicit undefined gets a warning, because it is also
+ * the `version` of a key that was never written, and the caller may have meant `absent`.
+ */
+export function optionalExpectation(
+  call: string,
+  options: { readonly expect?: unknown },
+  warn: Warn,
+): Expectation | null {
+  if (options.expect !== undefined) return expectationOf(options.expect);
+  if ('expect' in options) {
+    const remedy = "Pass expect: version ?? 'absent' to set a condition, or omit expect";
+    warn('FULCRUM_UNDEFINED_EXPECT', `${call} got an undefined expect, so the write is unconditional. ${remedy}.`);
+  }
+  return null;
 }
 
 /** Parses a version string. Throws INVALID_ARGUMENT if it is malformed. */

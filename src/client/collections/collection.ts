@@ -1,24 +1,33 @@
 import { boundProblem } from '../../core/scan/key-range.js';
 import { FulcrumError } from '../../core/errors.js';
-import { isList, type Entry, type PutEntry } from '../calls/batch.js';
-import { snapshot } from '../calls/copy-arguments.js';
-import type {
-  CompareAndSetOptions,
-  CreateOptions,
-  DeleteOptions,
-  GetOptions,
-  PutManyOptions,
-  PutOptions,
-  UpdateOptions,
+import { isList, type Entry } from '../calls/batch.js';
+import { captureOptions, snapshot } from '../calls/copy-arguments.js';
+import {
+  COMPARE_AND_SET,
+  type CompareAndSetOptions,
+  type CreateOptions,
+  type DeleteOptions,
+  type GetOptions,
+  type PutManyOptions,
+  type PutOptions,
+  type UpdateOptions,
 } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import type { Change, UpdateResult } from '../update/types.js';
 import { checkChange } from '../update/updater.js';
 import type { GetResult, MutateResult } from '../results.js';
-import type { Page, PageOptions, RangeOptions, ScanItem, ScanOptions } from '../scan/scan-options.js';
+import {
+  PAGE,
+  type Page,
+  type PageOptions,
+  type RangeOptions,
+  type ScanItem,
+  type ScanOptions,
+} from '../scan/scan-options.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
+import { PUT_ENTRY, type PutEntry } from '../calls/put-entry.js';
 
 /** The client methods that a collection uses. */
 export interface CollectionStore {
@@ -40,13 +49,15 @@ export type CollectionChange<Input, Output> = (
   read: GetResult<Output>,
 ) => Input | undefined | Promise<Input | undefined>;
 
-export interface CollectionEntry<Input = unknown> {
+export interface CollectionEntry<Input = unknown> extends PutEntry<Input> {
+  /** The key without the collection's prefix. */
   readonly key: string;
-  readonly value: Input;
 }
 
 /** The smallest key suffix. Starting a range at `prefix + LEAST` excludes the key that equals the prefix. */
 const LEAST = '\0';
+/** The options that are copied even if they are inherited or getters. */
+const CAPTURED = { ...COMPARE_AND_SET, ...PAGE };
 
 /**
  * A typed view of the keys under a prefix, created by `client.collection()`.
@@ -197,9 +208,10 @@ export class Collection<Input = unknown, Output = Input> {
   #entryToPut(entry: CollectionEntry<Input>): MaybePromise<PutEntry | FulcrumError> {
     if (!isObject(entry)) return entry;
     const key = this.#stored(entry.key);
+    const captured = captureOptions(entry, PUT_ENTRY);
     try {
       const checked = this.#check.written(key, entry.value);
-      const toPut = ({ stored }: CheckedValue<Output>): PutEntry => ({ key, value: stored });
+      const toPut = ({ stored }: CheckedValue<Output>): PutEntry => ({ ...captured, key, value: stored });
       return checked instanceof Promise ? checked.then(toPut, fulcrumError) : toPut(checked);
     } catch (error) {
       return fulcrumError(error);
@@ -211,7 +223,7 @@ export class Collection<Input = unknown, Output = Input> {
     const within = { prefix: this.prefix, from: this.prefix + LEAST };
     if (prefix !== undefined && prefix !== '') within.prefix = this.#stored(prefix);
     if (from !== undefined && from !== '') within.from = this.#stored(from);
-    return { ...options!, ...within, to: to === undefined ? undefined : this.#stored(to) };
+    return { ...copyOf(options)!, ...within, to: to === undefined ? undefined : this.#stored(to) };
   }
 
   async *#items(items: AsyncGenerator<ScanItem, void, undefined>): AsyncGenerator<ScanItem<Output>, void, undefined> {
@@ -234,7 +246,7 @@ async function entryOf<R>(key: string, read: () => Promise<R>): Promise<Entry<R>
 
 /** Copies an options object, because the caller may modify it while asynchronous validation delays the write. */
 function copyOf<Options>(options: Options): Options {
-  return isObject(options) && !Array.isArray(options) ? { ...options } : options;
+  return isObject(options) && !Array.isArray(options) ? captureOptions(options as Options & object, CAPTURED) : options;
 }
 
 function isObject(value: unknown): boolean {

@@ -22,7 +22,7 @@ export class Locks {
   constructor(private readonly context: LockContext) {}
 
   async acquire(key: string, options: LockOptions): Promise<Lease> {
-    const request = lockRequest(key, options, this.context.clock.monotonicMs());
+    const request = lockRequest(key, options, this.context.clock.monotonicMs(), this.context.warn);
     if (this.#isClosed) throw notAcquired('UNAVAILABLE', key, CLOSED);
     const cancel = new AbortController();
     const abort = (): void => cancel.abort(notAcquired('ABORTED', key, 'the caller aborted', request.signal?.reason));

@@ -6,8 +6,8 @@ import { keyProblem } from '../../core/limits.js';
 import { pause } from '../calls/aborts.js';
 import { refuse } from '../calls/settings.js';
 import { CLEANUP_TIMEOUT_MS, isConflict, SKEW_MARGIN_MS, type LockContext } from './lock.js';
+import { LOCK_QUEUE_SUFFIX } from '../../core/lock-queue.js';
 
-const QUEUE_SUFFIX = '#lock-queue';
 /**
  * The base TTL of a waiter's queue entry. The TTL grows with the queue's length, to limit the total rate of refresh
  * writes.
@@ -30,6 +30,7 @@ interface InferredExpiry {
   readonly expiresAtMs: number;
 }
 
+/** Listings recognize a queue by the names and order of its fields, including nested ones (core/lock-queue.ts). */
 interface QueueRecord {
   readonly waiters: readonly Waiter[];
   readonly inferred: InferredExpiry | null;
@@ -54,7 +55,7 @@ export class WaitQueue {
     lockKey: string,
     private readonly id: string,
   ) {
-    this.#key = lockKey + QUEUE_SUFFIX;
+    this.#key = lockKey + LOCK_QUEUE_SUFFIX;
     this.#isEnabled = keyProblem(this.#key) === undefined;
   }
 

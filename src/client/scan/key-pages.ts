@@ -6,6 +6,9 @@ import { checkTimeout, refuse } from '../calls/settings.js';
 import { KeyListing, type ListingDeps, type StragglerOptions } from './key-listing.js';
 import { requestPage } from './request-page.js';
 import { rangeOf, type RangeOptions } from './scan-options.js';
+import { lockQueuesAmong } from '../../core/lock-queue.js';
+import type { PageDeps } from './page-plan.js';
+import { storedReader } from './stored-reader.js';
 
 export interface ListKeysOptions extends RangeOptions, StragglerOptions {
   /** The timeout for fetching one page, including retries, in milliseconds. */
@@ -14,9 +17,9 @@ export interface ListKeysOptions extends RangeOptions, StragglerOptions {
   readonly pageSize?: number | undefined;
 }
 
-/** Yields keys in byte order. Throws UNAVAILABLE once so many nodes are unreachable that a key could be missing. */
+/** Yields keys in byte order, without lock queues. Throws UNAVAILABLE if unreachable nodes could hide a key. */
 export async function* listKeys(
-  deps: ListingDeps,
+  deps: PageDeps,
   options: ListKeysOptions & { readonly timeoutMs: number },
 ): AsyncGenerator<readonly string[], void, undefined> {
   const { pageSize = LIST_BATCH_MAX } = options;
@@ -35,6 +38,9 @@ export async function* listKeys(
       pages = new KeyPages(deps, range, options);
       continue;
     }
+    const read = storedReader(deps, { level: 'QUORUM', deadlineMs: deps.engine.exactNow() + timeoutMs });
+    const queues = await lockQueuesAmong(keys, read);
+    if (queues.size > 0) keys = keys.filter((key) => !queues.has(key));
     if (keys.length > 0) yield keys;
   }
 }

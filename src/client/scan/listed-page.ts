@@ -13,6 +13,7 @@ import { KeyListing } from './key-listing.js';
 import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan.js';
 import type { GetResult } from '../results.js';
 import type { ScanItem } from './scan-options.js';
+import { isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/lock-queue.js';
 
 /** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
 const READ_CONCURRENCY = 256;
@@ -25,6 +26,8 @@ export function readListedPage(parts: PageDeps, plan: PagePlan): Promise<ReadPag
 interface SizedResult {
   readonly result: GetResult;
   readonly bytes: number;
+  /** False if the key has no value or holds a lock queue. */
+  readonly isItem: boolean;
 }
 
 class PageReader {
@@ -63,8 +66,8 @@ class PageReader {
   async #skip(): Promise<void> {
     for (let left = this.plan.skip; left > 0;) {
       const candidates = this.#listing.take(Math.min(left, LIST_BATCH_MAX));
-      const doubtful = candidates.filter(({ sure }) => !sure);
-      const found = (await this.#values(doubtful)).filter(({ result }) => result.found).length;
+      const doubtful = candidates.filter(({ key, sure }) => !sure || mayBeLockQueue(key));
+      const found = (await this.#values(doubtful)).filter(({ isItem }) => isItem).length;
       left -= candidates.length - doubtful.length + found;
       if (candidates.length > 0) continue;
       if (this.#listing.isDone) return;
@@ -84,8 +87,8 @@ class PageReader {
   /** Appends the found values to the page. Returns false if one would exceed the page's byte limit. */
   #add(candidates: readonly Candidate[], values: readonly SizedResult[]): boolean {
     for (let i = 0; i < candidates.length; i += 1) {
-      const { result, bytes } = values[i]!;
-      if (result.found) {
+      const { result, bytes, isItem } = values[i]!;
+      if (isItem) {
         if (this.#items.length > 0 && this.#bytes + bytes > PAGE_BYTES_MAX) return false;
         this.#bytes += bytes;
         this.#items.push(itemOf(result));
@@ -114,28 +117,31 @@ class PageReader {
     const { engine, codec } = this.parts;
     const { level, deadlineMs, signal } = this.plan;
     const keys = candidates.map(({ key }) => key);
-    const scales = keys.map(() => new MeasuringCodec(codec));
+    const codecs = keys.map(() => new RecordingCodec(codec));
     const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
     const entries = await runBatch<GetResult>(keys, (index, waiter) => {
-      engine.start(new GetCall(keys[index]!, deadlineMs, read, scales[index]!, waiter), signal);
+      engine.start(new GetCall(keys[index]!, deadlineMs, read, codecs[index]!, waiter), signal);
     });
     return entries.map((entry, index) => {
       if (!entry.ok) throw entry.error;
-      return { result: entry.result, bytes: scales[index]!.bytes + utf8Length(entry.key) };
+      const { key, result } = entry;
+      const { stored } = codecs[index]!;
+      const isItem = result.found && !isLockQueue(key, stored);
+      return { result, isItem, bytes: (stored.value?.length ?? 0) + utf8Length(key) };
     });
   }
 }
 
-/** A codec wrapper that records the encoded size of the value it decodes. */
-class MeasuringCodec implements ValueCodec {
-  bytes = 0;
+/** A codec wrapper that records the stored form of the value it decodes. */
+class RecordingCodec implements ValueCodec {
+  stored: StoredValue = { value: null, encoding: 'bytes' };
 
   constructor(private readonly codec: ValueCodec) {}
 
   encode: ValueCodec['encode'] = (value) => this.codec.encode(value);
 
   decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
-    this.bytes = bytes.length;
+    this.stored = { value: bytes, encoding };
     return this.codec.decode(bytes, encoding);
   }
 }

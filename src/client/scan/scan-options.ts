@@ -23,6 +23,8 @@ export interface RangeOptions {
 export interface ScanOptions extends RangeOptions, CallOptions {
   /** The maximum number of items. Default: unlimited. */
   readonly limit?: number | undefined;
+  /** Starts after the page that had this `nextCursor`. The range and level must be the same as for that page. */
+  readonly cursor?: string | undefined;
 }
 
 export interface PageOptions extends RangeOptions, CallOptions {
@@ -38,8 +40,8 @@ export interface PageOptions extends RangeOptions, CallOptions {
 }
 
 const RANGE: OptionNames<RangeOptions> = { prefix: true, from: true, to: true, reverse: true };
-export const SCAN: OptionNames<ScanOptions> = { ...RANGE, ...CALL, limit: true };
-export const PAGE: OptionNames<PageOptions> = { ...SCAN, cursor: true, offset: true };
+export const SCAN: OptionNames<ScanOptions> = { ...RANGE, ...CALL, limit: true, cursor: true };
+export const PAGE: OptionNames<PageOptions> = { ...SCAN, offset: true };
 
 export interface ScanItem<T = unknown> {
   readonly key: string;

@@ -9,6 +9,8 @@ import { readListedPage } from './listed-page.js';
 import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan.js';
 import { requestPage } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
+import { isLockQueue, mayBeLockQueue } from '../../core/lock-queue.js';
+import { storedReader } from './stored-reader.js';
 
 export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage> {
   const { engine, codec } = deps;
@@ -25,7 +27,7 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage
       plan,
     );
     if (reply === undefined) return page.count > 0 ? page : readListedPage(deps, { ...plan, range, skip });
-    if (isSkipping) skip -= reply.keys.length;
+    if (isSkipping) skip -= await countItems(deps, plan, reply.keys);
     else if (!page.add(reply)) return page;
     page.position = reply.through ?? undefined;
     if (page.position === undefined) return page;
@@ -33,6 +35,15 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage
     if (isLate || page.count >= plan.enough || page.isLarge) return page;
     range = restAfter(range, page.position);
   }
+}
+
+/** Counts the keys that a page would return. Throws if a read fails, because the offset could then be wrong. */
+async function countItems(deps: PageDeps, plan: PagePlan, keys: readonly string[]): Promise<number> {
+  const doubtful = keys.filter(mayBeLockQueue);
+  const values = await Promise.all(doubtful.map(storedReader(deps, plan)));
+  return (
+    keys.length - values.filter((stored, at) => stored.value === null || isLockQueue(doubtful[at]!, stored)).length
+  );
 }
 
 class PageBuilder implements ReadPage {
@@ -56,6 +67,7 @@ class PageBuilder implements ReadPage {
   add({ keys, items }: PageReply): boolean {
     for (let at = 0; at < items.length; at += 1) {
       const key = keys[at]!;
+      if (isLockQueue(key, items[at]!)) continue;
       this.#bytes += utf8Length(key) + items[at]!.value!.length;
       if (this.count > 0 && this.#bytes > PAGE_BYTES_MAX) return false;
       this.#keys.push(key);

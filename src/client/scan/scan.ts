@@ -47,18 +47,14 @@ export class Scanner {
     const range = rangeOf(options);
     const items = pageItems(options);
     const offset = offsetOf(options);
-    const given = options.level === undefined ? undefined : checkLevel(options.level);
-    const cursors = this.#cursors();
-    const cursor = options.cursor === undefined ? undefined : cursors.read(options.cursor, range, given);
-    const level = given ?? cursor?.level ?? this.#level();
-    const rest = cursor === undefined ? range : restAfter(range, cursor.position);
+    const { rest, level } = this.#start(range, options);
     const plan = { range: rest, anchor: range.from, level, items, enough: items, skip: offset ?? 0 };
     const page = await this.#read(plan, this.#bounds(options));
     const hasMore = page.position !== undefined;
     return {
       items: page.decode(),
       pagination: {
-        nextCursor: page.position === undefined ? undefined : cursors.make(range, level, page.position),
+        nextCursor: page.position === undefined ? undefined : this.#cursors().make(range, level, page.position),
         hasMore,
         level,
         nextOffset: offset === undefined || !hasMore ? undefined : offset + page.count,
@@ -68,8 +64,20 @@ export class Scanner {
 
   /** Not a generator itself, so that invalid options throw synchronously. */
   scan(options: ScanOptions): AsyncGenerator<ScanItem, void, undefined> {
-    const level = options.level === undefined ? this.#level() : checkLevel(options.level);
-    return this.#scan(rangeOf(options), level, scanItems(options), this.#bounds(options));
+    // Callers often pass a null or empty cursor for "from the beginning".
+    const { rest, level } = this.#start(rangeOf(options), {
+      level: options.level,
+      cursor: options.cursor || undefined,
+    });
+    return this.#scan(rest, level, scanItems(options), this.#bounds(options));
+  }
+
+  /** Returns the part of the range that follows the cursor, and the level at which to read it. */
+  #start(range: KeyRange, options: ScanOptions): { readonly rest: KeyRange; readonly level: Level } {
+    const given = options.level === undefined ? undefined : checkLevel(options.level);
+    if (options.cursor === undefined) return { rest: range, level: given ?? this.#level() };
+    const { position, level } = this.#cursors().read(options.cursor, range, given);
+    return { rest: restAfter(range, position), level };
   }
 
   async *#scan(

@@ -20,7 +20,7 @@ import type { MutateReply, Reply, ValueReply } from '../../core/request.js';
 import type { Waiter } from '../calls/calls.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { SessionRead, type SessionReadDeps } from './session-read.js';
-import { UNCONDITIONAL, expectationOf, type WriteConditions } from '../calls/writes.js';
+import { UNCONDITIONAL, expectationOf, optionalExpectation, type WriteConditions } from '../calls/writes.js';
 
 interface SessionDeps extends SessionReadDeps {
   readonly seal: CursorSigner;
@@ -76,7 +76,7 @@ export class Session {
   /** Like `client.get`, but never returns an older state than this session has seen. */
   get<T = unknown>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
-      checkOptions('get', options, GET);
+      checkOptions('get', options, GET, this.#deps.dispatch.warn);
       this.#checkCapacity(key);
       const waiter: Waiter<GetResult> = {
         resolve: (result, reply) => {
@@ -92,29 +92,29 @@ export class Session {
 
   /** Like `client.put`. Later reads in this session return this value or a newer one. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<MutateResult> {
-    checkOptions('put', options, PUT);
+    checkOptions('put', options, PUT, this.#deps.dispatch.warn);
     return this.#put(key, value, UNCONDITIONAL, options);
   }
 
   /** Like `client.compareAndSet`, with the session's guarantees. */
   async compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
     const expect = expectationOf((options as CompareAndSetOptions | undefined)?.expect);
-    checkOptions('compareAndSet', options, COMPARE_AND_SET);
+    checkOptions('compareAndSet', options, COMPARE_AND_SET, this.#deps.dispatch.warn);
     return this.#put(key, value, { expect, keepExpiry: options.keepExpiry }, options);
   }
 
   /** Like `client.create`, with the session's guarantees. */
   async create(key: string, value: unknown, options: CreateOptions = {}): Promise<MutateResult> {
-    checkOptions('create', options, PUT);
+    checkOptions('create', options, PUT, this.#deps.dispatch.warn);
     return this.#put(key, value, { expect: 'absent' }, options);
   }
 
   /** Like `client.delete`. Later reads in this session do not return the deleted value. */
   delete(key: string, options: DeleteOptions = {}): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      checkOptions('delete', options, DELETE);
+      checkOptions('delete', options, DELETE, this.#deps.dispatch.warn);
       this.#checkCapacity(key);
-      const expect = options.expect === undefined ? null : expectationOf(options.expect);
+      const expect = optionalExpectation('delete', options, this.#deps.dispatch.warn);
       const { dispatch } = this.#deps;
       const waiter = this.#writing(key, true, resolve, reject);
       const deadlineMs = dispatch.deadline(options);

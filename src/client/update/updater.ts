@@ -53,7 +53,7 @@ export class Updater {
 
   #plan(key: string, change: Change<unknown>, options: UpdateOptions): UpdatePlan {
     checkChange(change);
-    checkOptions('update', options, UPDATE);
+    checkOptions('update', options, UPDATE, this.context.dispatch.warn);
     checkKey(key);
     const { opId, ttlMs, attempts = DEFAULT_ATTEMPTS, timeoutMs = this.settings.timeoutMs } = options;
     if (!Number.isSafeInteger(attempts) || attempts < 1) {

@@ -4,6 +4,7 @@ import type { KeyChange } from '../../core/watch/change-history.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { GetResult } from '../results.js';
 import type { SharedReads } from './shared-reads.js';
+import { belongsToLock, isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/lock-queue.js';
 
 /** The last delivered state is kept for at least this many keys. Other keys may be delivered twice. */
 const TRACKED_KEYS = 20_000;
@@ -11,12 +12,15 @@ const TRACKED_KEYS = 20_000;
 interface DeliveredState {
   readonly accepted: Ballot;
   readonly version: string | undefined;
+  /** Whether the state is a lock queue or its deletion, which the watch does not deliver. */
+  readonly isHidden: boolean;
+  readonly found: boolean;
 }
 
 /**
  * The result of reading a key that a node reported as changed.
  * - `changed`: the read found a new state, which must be delivered to the watcher.
- * - `known`: the state was already delivered.
+ * - `known`: the state was already delivered, or belongs to a lock queue.
  * - `early`: the change has not reached a majority of replicas yet.
  * - `failed`: too few replicas answered.
  */
@@ -49,12 +53,12 @@ export class ChangeDeduplicator {
    */
   async look(key: string, change: Ballot, isLast = false): Promise<ReadOutcome> {
     try {
-      const { result, accepted } = await this.reads.read(key, isNone(change));
+      const { result, stored, accepted } = await this.reads.read(key, isNone(change));
       const isBehind = compareBallots(accepted, change) < 0;
       if (result.receipt.degraded && (isBehind || isNone(change))) return FAILED;
       if (isBehind && !isLast) return EARLY;
-      if (isBehind && !result.found) return { kind: 'changed', result };
-      return this.#isNewState(key, accepted, result.version) ? { kind: 'changed', result } : KNOWN;
+      const isHidden = mayBeLockQueue(key) && (await this.#isHidden(key, stored));
+      return this.#outcome(result, { accepted, version: result.version, found: result.found, isHidden }, isBehind);
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       // The user lost read permission after the node reported the change.
@@ -64,10 +68,30 @@ export class ChangeDeduplicator {
     }
   }
 
-  #isNewState(key: string, accepted: Ballot, version: string | undefined): boolean {
+  async #isHidden(key: string, stored: StoredValue): Promise<boolean> {
+    if (stored.value !== null) return isLockQueue(key, stored);
+    const previous = this.#of(key);
+    if (previous?.found === true) return previous.isHidden;
+    return belongsToLock(key, this.reads.readStored).catch((error: unknown) => {
+      if (error instanceof FulcrumError && !error.retryable) return false;
+      throw error;
+    });
+  }
+
+  #outcome(result: GetResult, state: DeliveredState, isBehind: boolean): ReadOutcome {
+    const previous = this.#of(result.key);
+    if (!(isBehind && !result.found) && !this.#isNewState(result.key, state)) return KNOWN;
+    if (!state.isHidden) return { kind: 'changed', result };
+    if (previous?.found !== true || previous.isHidden) return KNOWN;
+    // A queue has replaced a value that the watch delivered, so that value was deleted in between.
+    return { kind: 'changed', result: { ...result, found: false, value: undefined, expiresAtMs: undefined } };
+  }
+
+  #isNewState(key: string, state: DeliveredState): boolean {
+    const { accepted, version } = state;
     const told = this.#of(key);
     const order = compareBallots(accepted, told?.accepted ?? NO_BALLOT);
-    if (order > 0 || told === undefined) this.#keep(key, { accepted, version });
+    if (order > 0 || told === undefined) this.#keep(key, state);
     return told === undefined || (order >= 0 && told.version !== version);
   }
 

@@ -4,10 +4,12 @@ import type { ValueReply } from '../../core/request.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { toGetResult, type GetResult } from '../results.js';
+import type { ReadStored, StoredValue } from '../../core/lock-queue.js';
 
 interface SharedRead {
   /** The result, decoded separately for each caller. */
   readonly result: GetResult;
+  readonly stored: StoredValue;
   /** The ballot of the state that was read. A shared read may have started before this caller's request. */
   readonly accepted: Ballot;
 }
@@ -34,8 +36,11 @@ export class SharedReads {
     const reply = await answer;
     const result = toGetResult(key, reply, this.codec);
     if (result instanceof Error) throw result;
-    return { result, accepted: reply.accepted };
+    return { result, stored: reply, accepted: reply.accepted };
   }
+
+  /** Reads a key's stored bytes at QUORUM, without joining a read in flight. */
+  readonly readStored: ReadStored = (key) => this.#ask(key);
 
   #ask(key: string): Promise<ValueReply> {
     return new Promise((resolve, reject) => {

@@ -14,6 +14,8 @@ import type { KeyListener } from './key-listener.js';
 import { Watcher, type WatcherDeps } from './watcher.js';
 import { WatchCursors } from './watch-cursors.js';
 import { WATCH, type WatchOptions } from './watch-options.js';
+import { lockQueuesAmong, mayBeLockQueue } from '../../core/lock-queue.js';
+import type { KeyChange } from '../../core/watch/change-history.js';
 
 interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads'> {
   readonly dispatch: Dispatch;
@@ -47,7 +49,7 @@ export class Watches {
    * `close()`.
    */
   begin(options: WatchOptions): Watcher {
-    checkOptions('watch', options, WATCH);
+    checkOptions('watch', options, WATCH, this.#deps.dispatch.warn);
     if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLOSED);
     if (this.#open.size >= WATCHES_MAX)
       throw new FulcrumError({ code: 'OVERLOADED', message: TOO_MANY, definite: true, retryable: true });
@@ -86,6 +88,32 @@ export class Watches {
     return () => {
       this.#followed.delete(nodes);
       nodes.stop();
+    };
+  }
+
+  /** Like {@link follow}, but omits lock queues. A key that could be one is read first, and so is reported later. */
+  followUserKeys(listener: KeyListener): () => void {
+    let isStopped = false;
+    const report = (changes: readonly KeyChange[]): void => {
+      if (changes.length > 0 && !isStopped && !this.#isClosed) listener.changed(changes);
+    };
+    const changed = (changes: readonly KeyChange[]): void => {
+      const doubtful = changes.filter(({ key }) => mayBeLockQueue(key));
+      if (doubtful.length === 0) return report(changes);
+      report(changes.filter(({ key }) => !mayBeLockQueue(key)));
+      const keys = doubtful.map(({ key }) => key);
+      void lockQueuesAmong(keys, this.#reads.readStored).then((queues) =>
+        report(doubtful.filter(({ key }) => !queues.has(key))),
+      );
+    };
+    const stop = this.follow({
+      changed,
+      missed: () => listener.missed(),
+      failed: (reason) => listener.failed?.(reason),
+    });
+    return () => {
+      isStopped = true;
+      stop();
     };
   }
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { PutEntry } from '../../../src/client/calls/batch.js';
+import type { PutEntry } from '../../../src/client/calls/put-entry.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
 import { answersAfter, connected, fails, goodReply, settled, type World } from '../client-fixture.js';
 

@@ -1,9 +1,10 @@
 /** The SDK sends batches to simulated nodes through long outages. Every reported outcome is compared with the data. */
 import test from 'ava';
-import type { Entry, PutEntry } from '../../../src/client/calls/batch.js';
+import type { Entry } from '../../../src/client/calls/batch.js';
 import type { MutateResult } from '../../../src/client/results.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import { SdkSimulation } from '../updates/sdk-simulation.js';
+import type { PutEntry } from '../../../src/client/calls/put-entry.js';
 
 const OUTAGE_MS = 180_000;
 const BATCH_SIZE = 1_000;

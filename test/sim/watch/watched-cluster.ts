@@ -37,6 +37,8 @@ interface Link {
 export class WatchedCluster {
   readonly sim: SimCluster;
   readonly random: Prng;
+  /** The warnings of all clients, including repetitions. */
+  readonly warnings: string[] = [];
   readonly #links = new Set<Link>();
 
   constructor(seed: number) {
@@ -51,7 +53,8 @@ export class WatchedCluster {
     const clock = clockOf(new MachineClock(this.sim.scheduler, 0), { dead: false, paused: false, keep: ignore });
     const transports = { transport: this.#pipes(blocked), changes: this.#changes(blocked) };
     const parts = { ...transports, clock, random: this.random, codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
-    return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), parts));
+    const warn = (code: string, message: string): void => void this.warnings.push(`${code}: ${message}`);
+    return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), { ...parts, warn }));
   }
 
   partitionAll(): void {

@@ -35,6 +35,7 @@ import {
   type UnaryGet,
   type UnaryPut,
 } from './unary-messages.js';
+import { executeHidingLockQueues } from './unary-lock-queues.js';
 import { afterLookup, lookupOf, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
 import { scanReplyMessage, scanRequest, type UnaryScan } from './unary-scan.js';
 
@@ -155,7 +156,7 @@ export class UnaryServer {
         answerAsJson(reply, reply.value, answer);
       else answer(null, replyMessage(reply, operationId), reply.kind === 'mutated' ? 0 : replyBytes(reply));
     };
-    this.#kv.execute(request, done, caller);
+    executeHidingLockQueues(this.#kv, request, done, caller);
   }
 
   #lookup(look: ResolveLookup, caller: Caller, answer: Answer): void {

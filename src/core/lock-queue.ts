@@ -1,0 +1,53 @@
+/**
+ * Recognizes the wait queue of a lock, which listings and watches omit. The key's suffix is not enough, because an
+ * application may use such a key for its own data. Values are matched by their first bytes, so nothing is decoded.
+ */
+import type { ValueReply } from './request.js';
+
+/** SDK 0.2.0 shares the queue, so its key and the order of its fields must not change. */
+export const LOCK_QUEUE_SUFFIX = '#lock-queue';
+
+export type StoredValue = Pick<ValueReply, 'value' | 'encoding'>;
+export type ReadStored = (key: string) => Promise<StoredValue>;
+
+/** Returns a pattern for the start of an object in the stored format (docs/values.md): a record's ID and field names. */
+function record(...names: readonly string[]): string {
+  const fields = names.map((name) => String.fromCharCode(0xa0 + name.length) + name);
+  return `\xd4r.${String.fromCharCode(0x90 + names.length)}${fields.join('')}`;
+}
+
+const SOME_WAITERS = `(?:[\x91-\x9f]|\xdc..)${record('id', 'ticket', 'expiresAtMs')}`;
+const ONLY_INFERRED = `\x90${record('version', 'expiresAtMs')}`;
+const QUEUE = new RegExp(`^${record('waiters', 'inferred')}(?:${SOME_WAITERS}|${ONLY_INFERRED})`, 's');
+const LOCK_FIELDS = ['holder', 'token', 'ttlMs'];
+const LOCK = new RegExp(`^(?:${record(...LOCK_FIELDS)}|${record(...LOCK_FIELDS, 'expiresAtMs')})`, 's');
+const MATCHED_BYTES = 64;
+
+function matches(pattern: RegExp, { value, encoding }: StoredValue): boolean {
+  if (value === null || encoding !== 'msgpack') return false;
+  return pattern.test(String.fromCharCode(...value.subarray(0, MATCHED_BYTES)));
+}
+
+export function mayBeLockQueue(key: string): boolean {
+  return key.endsWith(LOCK_QUEUE_SUFFIX) && key !== LOCK_QUEUE_SUFFIX;
+}
+
+export function isLockQueue(key: string, stored: StoredValue): boolean {
+  return mayBeLockQueue(key) && matches(QUEUE, stored);
+}
+
+/** Whether the key without its suffix holds a lock. This identifies a deleted queue, which has no value to match. */
+export async function belongsToLock(queueKey: string, read: ReadStored): Promise<boolean> {
+  return matches(LOCK, await read(queueKey.slice(0, -LOCK_QUEUE_SUFFIX.length)));
+}
+
+/** Returns the lock queues among keys that were listed without values. A key that cannot be read is not among them. */
+export async function lockQueuesAmong(keys: readonly string[], read: ReadStored): Promise<ReadonlySet<string>> {
+  const isQueue = async (key: string): Promise<boolean> => {
+    const stored = await read(key);
+    return stored.value === null ? belongsToLock(key, read) : isLockQueue(key, stored);
+  };
+  const candidates = keys.filter(mayBeLockQueue);
+  const verdicts = await Promise.all(candidates.map((key) => isQueue(key).catch(() => false)));
+  return new Set(candidates.filter((_, index) => verdicts[index]));
+}

@@ -1,0 +1,9 @@
+/** The SDK's warnings about input that it accepts but does not use in full (docs/sdk.md). */
+export type WarningCode =
+  | 'FULCRUM_IGNORED_OPTION'
+  | 'FULCRUM_IGNORED_ENTRY_FIELD'
+  | 'FULCRUM_UNDEFINED_EXPECT'
+  | 'FULCRUM_VALUE_PART_DROPPED';
+
+/** Called for every occurrence. The implementation suppresses repetitions. */
+export type Warn = (code: WarningCode, message: string) => void;
