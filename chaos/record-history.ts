@@ -5,9 +5,10 @@ import { checkOptions, type OptionNames } from '../src/core/option-names.js';
 import type { HistoryEvent } from './history.js';
 import { HistoryWriter } from './history-writer.js';
 import { historyTap } from './recording/history-tap.js';
-import { recordedCache, recordedScans, recordedWatch } from './recording/indirect-reads.js';
+import { recordedCache, recordedWatch } from './recording/indirect-reads.js';
 import { recordedBatches, recordedKeyCalls } from './recording/key-calls.js';
 import { override } from './recording/override.js';
+import { recordedScans } from './recording/scans.js';
 
 export interface RecordOptions {
   /** The array to append events to. Share it to record several clients in one history. Default: a new array. */
@@ -54,7 +55,7 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
     history,
     ...recordedKeyCalls(client, writer),
     ...recordedBatches(client, writer),
-    ...recordedScans(client, new HistoryWriter(history, `${process}.scan`)),
+    ...recordedScans(client, history, new HistoryWriter(history, `${process}.scan`)),
     nearCache: client.nearCache && recordedCache(client.nearCache, new HistoryWriter(history, `${process}.cache`)),
     update: (...args: Parameters<Client['update']>) => tapped().update(...args),
     lock: (...args: Parameters<Client['lock']>) => tapped().lock(...args),

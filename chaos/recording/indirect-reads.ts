@@ -1,35 +1,11 @@
-/** Records each value that a scan, a page, the near cache or a watch delivers as a read of its key. */
+/** Records each value that the near cache or a watch delivers as a read of its key. */
 import type { CachedGetOptions, CachedResult, NearCache } from '../../src/client/cache/near-cache.js';
-import type { Client } from '../../src/client/client.js';
-import type { PageOptions, ScanItem, ScanOptions } from '../../src/client/scan/scan-options.js';
 import type { Watcher } from '../../src/client/watch/watcher.js';
-import { historyTimeMs, type HistoryWriter } from '../history-writer.js';
+import type { HistoryWriter } from '../history-writer.js';
 import { override } from './override.js';
 
 /** The guarantee recorded for cached and watched values, which may already be stale when they are delivered. */
 const READ_EARLIER = { guarantee: 'eventual' } as const;
-
-/** A scan reads ahead, so each read is recorded as lasting from the start of the scan until the item is delivered. */
-export function recordedScans(client: Client, writer: HistoryWriter): Pick<Client, 'scan' | 'page'> {
-  async function* record<T>(
-    sinceMs: number,
-    items: AsyncIterable<ScanItem<T>>,
-  ): AsyncGenerator<ScanItem<T>, void, undefined> {
-    for await (const item of items) {
-      writer.completedRead(item.key, { ...item, found: true }, sinceMs);
-      yield item;
-    }
-  }
-  return {
-    scan: <T>(options?: ScanOptions) => record(historyTimeMs(), client.scan<T>(options)),
-    async page<T>(options?: PageOptions) {
-      const sinceMs = historyTimeMs();
-      const page = await client.page<T>(options);
-      for (const item of page.items) writer.completedRead(item.key, { ...item, found: true }, sinceMs);
-      return page;
-    },
-  };
-}
 
 export function recordedCache(cache: NearCache, writer: HistoryWriter): NearCache {
   return override(cache, {

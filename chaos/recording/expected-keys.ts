@@ -1,0 +1,42 @@
+/** Tracks the keys of a history whose absence from a scan tells the checkers something. */
+import { compareIn, isInRange, type KeyRange } from '../../src/core/scan/key-range.js';
+import type { HistoryEvent } from '../history.js';
+
+export class ExpectedKeys {
+  /** The keys that may have a value, each with the time of the last event that suggested so. */
+  readonly #seenAtMs = new Map<string, number>();
+  /** Keys with a last-writer-wins write, after which a read may not be linearizable (docs/protocol.md rule 12). */
+  readonly #weak = new Set<string>();
+  #eventsRead = 0;
+
+  constructor(private readonly history: readonly HistoryEvent[]) {}
+
+  /** Returns the keys of the range that may have a value, in scan order. */
+  within(range: KeyRange): string[] {
+    this.#readNewEvents();
+    return [...this.#seenAtMs.keys()]
+      .filter((key) => isInRange(key, range) && !key.endsWith('#lock-queue'))
+      .sort((a, b) => compareIn(range, a, b));
+  }
+
+  isLinearizable(key: string): boolean {
+    this.#readNewEvents();
+    return !this.#weak.has(key);
+  }
+
+  /**
+   * Stops expecting a key that a scan begun at `sinceMs` omitted, until the key is written or found again. Otherwise
+   * every scan would add a read of every deleted key to the history.
+   */
+  omitted(key: string, sinceMs: number): void {
+    if ((this.#seenAtMs.get(key) ?? Infinity) < sinceMs) this.#seenAtMs.delete(key);
+  }
+
+  #readNewEvents(): void {
+    for (; this.#eventsRead < this.history.length; this.#eventsRead += 1) {
+      const { type, kind, key, value, time, receipt } = this.history[this.#eventsRead]!;
+      if (kind !== 'get' || (type === 'ok' && value !== null)) this.#seenAtMs.set(key, time);
+      if (kind !== 'get' && type === 'ok' && receipt?.guarantee !== 'linearizable') this.#weak.add(key);
+    }
+  }
+}
