@@ -301,7 +301,12 @@ export class Node implements Kv, NodeClock, RequestOwner {
     if (this.#stopping && origin !== 'self') done(refusals.stopping());
     else if (!members.votes) done(refusals.notVoting(members.standing.reason));
     else if (request.kind === 'list')
-      listLocalKeys({ ...this.#options, admission: this.#admission, node: this }, request, connection, done);
+      listLocalKeys(
+        { ...this.#options, ring: this.#ring, admission: this.#admission, node: this },
+        request,
+        connection,
+        done,
+      );
     else if (request.kind === 'scan') this.#scan(request, done, connection);
     else this.#executeOnKey(request, done, source);
   }

@@ -4,9 +4,10 @@
  */
 import { LIST_BATCH_MAX, LISTED_BYTES_MAX, LISTED_KEY_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
-import type { Micros } from '../../core/register/ballot.js';
+import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { NO_KEYS, publicRange, type DeletedKey, type KeyPage } from '../../core/scan/key-range.js';
 import type { ListRequest, Reply } from '../../core/request.js';
+import type { Ring } from '../../core/ring.js';
 import type { AdminService } from '../../ports/admin.js';
 import type { Epochs } from '../../ports/peers.js';
 import type { Done, RangePage, Store } from '../../ports/store.js';
@@ -17,6 +18,8 @@ import * as refusals from '../../core/refusals.js';
 const OPERATORS = 'operators';
 
 interface ListDeps {
+  readonly self: Pick<Ballot, 'node' | 'incarnation'>;
+  readonly ring: Ring;
   readonly store: Store;
   readonly admission: Admission;
   readonly node: {
@@ -33,7 +36,7 @@ export function listLocalKeys(
   connection: string,
   done: (reply: Reply) => void,
 ): void {
-  const { store, admission, node } = parts;
+  const { self, ring, store, admission, node } = parts;
   if (request.members !== undefined && request.members !== node.epochs.config)
     return done(refusals.membershipMismatch());
   const range = publicRange(request);
@@ -45,12 +48,25 @@ export function listLocalKeys(
     done(error === null ? { kind: 'keys', ...page } : refusals.unreadable(error.message));
   };
   store.range(range, Math.min(Math.max(1, request.limit), LIST_BATCH_MAX), (error, page) => {
-    answer(error, keyPageOf(page, node.now()));
+    const ballot = { time: 1, node: self.node, incarnation: self.incarnation, sub: 0 };
+    // A sole replica is a majority, so the SDK would trust any tombstone that it lists.
+    const ballotOf = (key: string): Ballot | undefined => (ring.homeReplicas(key).length > 1 ? ballot : undefined);
+    answer(error, keyPageOf(page, { now: node.now(), ballotOf }));
   });
 }
 
-/** Reports expired keys as deleted, even if their tombstones have not been written yet. */
-export function keyPageOf({ entries, through }: RangePage, now: Micros): KeyPage {
+/**
+ * How to list an expired value that has no tombstone yet: as deleted, under a ballot that no other replica lists. Every
+ * SDK release then reads the key instead of skipping or counting it (docs/protocol.md rule 22c).
+ */
+interface ExpiryListing {
+  readonly now: Micros;
+  /** Returns undefined to list the key as having a value. */
+  readonly ballotOf: (key: string) => Ballot | undefined;
+}
+
+/** Separates the keys that have a value from the deleted ones. */
+export function keyPageOf({ entries, through }: RangePage, expiry?: ExpiryListing): KeyPage {
   const keys: string[] = [];
   const deleted: DeletedKey[] = [];
   let bytes = 0;
@@ -59,8 +75,9 @@ export function keyPageOf({ entries, through }: RangePage, now: Micros): KeyPage
     bytes += key.length;
     const { accepted, state } = record;
     if (state === null) continue;
-    if (state.hasValue && !state.isExpired(now)) keys.push(key);
-    else deleted.push({ key, accepted });
+    const expiredAs = expiry !== undefined && state.isExpired(expiry.now) ? expiry.ballotOf(key) : undefined;
+    if (state.hasValue && expiredAs === undefined) keys.push(key);
+    else deleted.push({ key, accepted: expiredAs ?? accepted });
   }
   return { keys, deleted, through };
 }

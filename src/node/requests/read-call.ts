@@ -33,6 +33,8 @@ export class ReadCall implements ReplySink, Ticking {
   readonly #read: QuorumRead;
   /** The consensus round that runs if read repair cannot make the replicas agree, or the value has expired. */
   #round: SlowPath | undefined;
+  /** An expired state that the first round chose, and that a second round replaces with a tombstone. */
+  #chosenExpired: State | undefined;
   #isOtherEpoch = false;
   #spreadAtMs = Infinity;
   #prepareAtMs = Infinity;
@@ -143,7 +145,7 @@ export class ReadCall implements ReplySink, Ticking {
 
   /** Returns a conditional delete if the value that was read has expired, and otherwise no operations. */
   #expiring(): Operation[] {
-    const { state } = this.#read.result;
+    const state = this.#chosenExpired ?? this.#read.result.state;
     if (state === null || !this.#isExpired(state)) return [];
     const { clock, mint } = this.#context;
     const id = mint.mint(this.#pending.key, clock.physicalMicros());
@@ -170,7 +172,12 @@ export class ReadCall implements ReplySink, Ticking {
     const { state, ballot: accepted } = proposer.chosen;
     const { acceptedMask: holding, acknowledgedMask: answered } = proposer;
     if (countBits(answered) < this.#plan.required) this.#end(refusals.unavailable(this.#shortfall()));
-    else {
+    else if (this.#plan.consistent && this.#chosenExpired === undefined && this.#isExpired(state)) {
+      // The round found another value than the read did, or the value expired during the round (rule 15).
+      this.#chosenExpired = state;
+      this.#round = undefined;
+      this.#settle();
+    } else {
       const read = { accepted, state: isNone(accepted) ? null : state, holding, answered };
       this.#answer(read, this.#read.rounds + proposer.rounds);
     }
@@ -190,7 +197,9 @@ export class ReadCall implements ReplySink, Ticking {
       this.#end(refusals.unavailable(this.#shortfall()));
       return;
     }
-    const expired = this.#isExpired(state);
+    // A consistent read has already checked for expiry. A later look at the clock must not report it without a tombstone.
+    const isChecked = this.#plan.consistent && this.#chosenExpired === undefined;
+    const expired = !isChecked && this.#isExpired(state);
     const read = { state, expired, holding, answered, rounds };
     const receipt = readReceipt(shapes, this.#pending, this.#plan, read);
     this.#end(valueReply(request, { accepted, state, expired }, receipt, serverMicros(clock, startedMs)));

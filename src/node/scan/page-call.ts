@@ -5,7 +5,7 @@
 import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import type { Level } from '../../core/level.js';
 import { utf8Length } from '../../core/limits.js';
-import { servesWithoutMajority, type Policy } from '../../core/policy.js';
+import { isConsensus, servesWithoutMajority, type Policy } from '../../core/policy.js';
 import type { ErrorReply, Reply, ScanRequest, ValueReply } from '../../core/request.js';
 import { SPAN_TOMBSTONES_MIN } from '../../core/scan/deleted-spans.js';
 import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
@@ -18,6 +18,8 @@ import { RangeReader, type RangeRead, type RangeReaderDeps } from './range-reade
 const PAGE_TIME_MS = 200;
 /** The number of keys that are read individually at a time, which bounds the memory held by their values. */
 const READ_CONCURRENCY = 32;
+/** Reads of expired keys rarely return a value, so each further batch of them doubles in size, up to this limit. */
+const EXPIRED_READ_CONCURRENCY_MAX = 256;
 /** How much more each further read of a page examines, because the range then has many deleted keys. */
 const GROWTH = 4;
 
@@ -39,14 +41,17 @@ export interface PagePlan {
 export class PageCall {
   readonly #reader: RangeReader;
   readonly #limit: number;
-  /** False if the caller wants every key that may have a value, without reads of single keys. */
+  /** False if the caller wants every key that may have a value, even if the replicas differ. */
   readonly #confirms: boolean;
+  /** Whether an expired value needs a committed tombstone before the page omits it (rule 22c). */
+  readonly #commitsExpiry: boolean;
   readonly #deadlineMs: number;
   readonly #hurryMs: number;
   readonly #keys: string[] = [];
   readonly #items: ValueReply[] = [];
   readonly #missing = new Set<string>();
   #bytes = 0;
+  #concurrency = READ_CONCURRENCY;
   /** The number of keys that the next range read covers. */
   #readKeys: number;
   /** The last key that was returned or skipped. */
@@ -61,6 +66,7 @@ export class PageCall {
     const { returns, timeoutMs } = request;
     this.#readKeys = this.#limit = Math.min(Math.max(1, request.limit), PAGE_ITEMS_MAX);
     this.#confirms = returns === 'values' || returns === 'keys';
+    this.#commitsExpiry = returns !== 'records' && isConsensus(deps.policy(), level);
     this.#deadlineMs = startedMs + timeoutMs;
     this.#hurryMs = startedMs + Math.min(PAGE_TIME_MS, timeoutMs / 2);
     this.#reader = new RangeReader(deps, {
@@ -111,10 +117,12 @@ export class PageCall {
   }
 
   #isOmitted({ status }: MergedRow): boolean {
-    return (status === 'deleted' || status === 'expired') && this.plan.request.returns !== 'records';
+    if (this.plan.request.returns === 'records') return false;
+    return status === 'deleted' || (status === 'expired' && !this.#commitsExpiry);
   }
 
   #needsRead({ status, content, homes }: MergedRow, { choice }: RangeRead): boolean {
+    if (status === 'expired') return this.#commitsExpiry;
     if (!this.#confirms) return false;
     if (status === 'differs' || (content === null && this.plan.request.returns === 'values')) return true;
     // A policy that prefers consistency refuses even a read at ONE without a majority. The read of the key does that.
@@ -126,10 +134,13 @@ export class PageCall {
     if (this.#position !== undefined && this.#isLate) return this.#finish();
     const { level } = this.plan;
     const wanted: MergedRow[] = [];
-    for (let at = from; at < read.rows.length && wanted.length < READ_CONCURRENCY; at += 1) {
+    for (let at = from; at < read.rows.length && wanted.length < this.#concurrency; at += 1) {
       const merged = read.rows[at]!;
-      if (!this.#isOmitted(merged) && this.#needsRead(merged, read)) wanted.push(merged);
+      if (this.#isOmitted(merged) || !this.#needsRead(merged, read)) continue;
+      if (wanted.length >= READ_CONCURRENCY && merged.status !== 'expired') break;
+      wanted.push(merged);
     }
+    this.#concurrency = Math.min(2 * this.#concurrency, EXPIRED_READ_CONCURRENCY_MAX);
     const replies = new Map<MergedRow, Reply>();
     const timeoutMs = this.#deadlineMs - this.deps.context.clock.monotonicMs();
     for (const merged of wanted) {

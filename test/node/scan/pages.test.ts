@@ -236,3 +236,38 @@ for (const [nodes, reverse] of [
     t.is(cluster.keys({ returns: 'records', graceMs: 100 }).length, deleted.length + 1);
   });
 }
+
+for (const returns of ['values', 'keys', 'candidates'] as const) {
+  test(`a scan of ${returns} advances through mass expiry on slow links, and commits every tombstone`, (t) => {
+    const cluster = new Scanned(['z']);
+    const expired = keysOf(600);
+    for (const answer of expired.map((key) => cluster.put('n1', key, 'v', { ttlMs: 20, level: 'ALL' })))
+      cluster.mutated(answer);
+    cluster.timeline.advance(30);
+    cluster.network.delayMs = () => 4;
+    const pages = cluster.pages({ returns, timeoutMs: 100 });
+    t.true(pages.length > 1);
+    t.deepEqual(
+      pages.flatMap(({ keys }) => keys),
+      ['z'],
+    );
+    t.deepEqual(
+      expired.filter((key) => cluster.of('n1').store.records.get(key)!.state!.hasValue),
+      [],
+    );
+  });
+}
+
+test('a scan at ONE or under an EL policy omits an expired value without a write', (t) => {
+  for (const [policy, level] of [
+    ['PC/EC', 'ONE'],
+    ['PA/EL', 'QUORUM'],
+  ] as const) {
+    const cluster = new Scanned(['b'], { policy });
+    cluster.mutated(cluster.put('n1', 'a', 'v', { ttlMs: 20, level: 'ALL' }));
+    cluster.timeline.advance(30);
+    cluster.network.log.length = 0;
+    t.deepEqual(cluster.keys({ level }), ['b']);
+    t.deepEqual(cluster.requestKinds(), []);
+  }
+});

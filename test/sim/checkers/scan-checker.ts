@@ -1,5 +1,6 @@
 /** Checks the keys that a scan returned. */
 import { compareIn, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
+import type { Plan } from '../plan/plan.js';
 import { Violation } from './violation.js';
 
 /** Throws unless `shown` is in order, within the range, and has each `lasting` key of the range exactly once. */
@@ -13,4 +14,13 @@ export function checkScan(range: KeyRange, shown: readonly string[], lasting: re
   if (shown.some((key, at) => at > 0 && compareIn(range, key, shown[at - 1]!) < 0))
     throw new Violation('a scan returns keys in order', result);
   if (shown.some((key) => !isInRange(key, range))) throw new Violation('a scan stays within its range', result);
+}
+
+/**
+ * Whether a get that finds no value would always be linearizable in this run. An omission has no receipt that could
+ * report a weaker guarantee, such as after a write at ONE (docs/protocol.md rule 12).
+ */
+export function omitsLinearizably({ policy, workload, faults }: Plan): boolean {
+  const isFixed = !faults.some(({ kind }) => kind === 'policy');
+  return isFixed && policy === 'PC/EC' && workload.levels.ONE === 0;
 }

@@ -117,7 +117,8 @@ export class SimClient {
   #mutation(call: Call, label: string, level: Level, timeoutMs: number, random: Prng): Request {
     const { plan, cluster, seen } = this.#options;
     const expect = expectation(call.kind, seen.get(call.key), random);
-    const ttlMs = random.chance(plan.workload.expiring) ? Math.ceil(random.around(150)) : 0;
+    const expires = random.chance(plan.workload.expiring) && plan.scan?.lasting.includes(call.key) !== true;
+    const ttlMs = expires ? Math.ceil(random.around(150)) : 0;
     const value = new TextEncoder().encode(label);
     const mutation: Mutation =
       call.kind === 'delete' ? { kind: 'delete', expect } : { kind: 'put', value, encoding: 'bytes', ttlMs, expect };

@@ -1,6 +1,6 @@
 /**
  * A client that scans the cluster repeatedly by merging `list` replies from every node, as the SDK does with nodes
- * that cannot coordinate a scan.
+ * that cannot coordinate a scan. Each key that the merge skips enters the history as a read that found no value.
  */
 import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import { Ring } from '../../../src/core/ring.js';
@@ -9,9 +9,14 @@ import type { Reply } from '../../../src/core/request.js';
 import type { Prng } from '../plan/prng.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { SimNode } from './sim-node.js';
-import { checkScan } from '../checkers/scan-checker.js';
+import type { Plan } from '../plan/plan.js';
+import type { Moment, Recorder } from '../checkers/recorder.js';
+import { checkScan, omitsLinearizably } from '../checkers/scan-checker.js';
 
 export interface SimListingOptions {
+  readonly plan: Plan;
+  readonly recorder: Recorder;
+  readonly name: string;
   readonly cluster: SimCluster;
   readonly random: Prng;
   /** Keys that exist for the entire run. */
@@ -24,12 +29,15 @@ export interface SimListingOptions {
 const RANGE: KeyRange = { from: '', to: '', reverse: false };
 const ANSWER_MS = 400;
 const PAUSE_MS = 25;
+/** Bounds the length of the history when the other clients are slow. */
+const RECORDED_SCANS_MAX = 150;
 
 export class SimListing {
   readonly #options: SimListingOptions;
   #merge: ScanMerge;
   /** The membership that the current scan assumes. Nodes at another epoch reject its requests. */
   #view!: { readonly ring: Ring; readonly epoch: number };
+  #began!: Moment;
   #lost = new Set<string>();
   #shown: string[] = [];
   #stopped = false;
@@ -42,6 +50,7 @@ export class SimListing {
   }
 
   start(): void {
+    this.#began = this.#options.recorder.moment();
     this.#step();
   }
 
@@ -116,15 +125,21 @@ export class SimListing {
   #checkResult(): void {
     checkScan(RANGE, this.#shown, this.#options.lasting);
     this.completed += 1;
+    this.#recordOmissions();
     this.#restart('complete');
+  }
+
+  #recordOmissions(): void {
+    const { plan, recorder, name } = this.#options;
+    if (!omitsLinearizably(plan) || this.completed > RECORDED_SCANS_MAX) return;
+    for (const key of plan.keys.filter((one) => !this.#shown.includes(one)))
+      recorder.read({ process: `${name}.${this.completed}/${key}`, key, kind: 'get' }, this.#began, 'absent');
   }
 
   #restart(what: string): void {
     const { cluster, random, say } = this.#options;
     say(`scan ${what}: ${this.#shown.join()}`);
     this.#merge = this.#newMerge();
-    cluster.scheduler.atTime(random.around(PAUSE_MS), undefined, () => {
-      this.#step();
-    });
+    cluster.scheduler.atTime(random.around(PAUSE_MS), undefined, () => this.start());
   }
 }

@@ -6,7 +6,7 @@ import type { Level } from '../../../src/core/level.js';
 import type { PageReply, Reply, ScanRequest } from '../../../src/core/request.js';
 import { compareIn, isInRange, restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Moment, Recorder } from '../checkers/recorder.js';
-import { checkScan } from '../checkers/scan-checker.js';
+import { checkScan, omitsLinearizably } from '../checkers/scan-checker.js';
 import { Violation } from '../checkers/violation.js';
 import type { Plan, ScanPlan } from '../plan/plan.js';
 import type { Prng } from '../plan/prng.js';
@@ -149,13 +149,4 @@ export class SimScan {
 
 function covers(request: KeyRange, { through }: PageReply, key: string): boolean {
   return isInRange(key, request) && (through === null || compareIn(request, key, through) <= 0);
-}
-
-/**
- * Whether a get that finds no value would always be linearizable in this run. An omission has no receipt that could
- * report a weaker guarantee, such as after a write at ONE or an expiry (docs/protocol.md rules 12 and 22c).
- */
-function omitsLinearizably({ policy, workload, faults }: Plan): boolean {
-  const isFixed = !faults.some(({ kind }) => kind === 'policy');
-  return isFixed && policy === 'PC/EC' && workload.levels.ONE + workload.expiring === 0;
 }

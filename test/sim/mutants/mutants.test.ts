@@ -61,6 +61,8 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a cached key order that misses new keys': 'repeated scan',
   'a range read that lists a cached record before it is durable': 'repeated scan',
   'a range read that returns a minority value': 'minority value',
+  'a scan that omits an expired value without a tombstone': 'renewal on a slow clock',
+  'a value that expires during a round reported absent without a tombstone': 'expiry during a round',
   'a span skipped although a key was created in it': 'created in span',
   'a span confirmed by a restarted replica': 'span after restart',
   'a span confirmed after created keys were forgotten': 'span after overflow',

@@ -39,6 +39,18 @@ export const SCAN_MUTANTS: readonly Mutant[] = [
     by: 'countBits(answered) >=',
   },
   {
+    name: 'a scan that omits an expired value without a tombstone',
+    file: 'node/scan/page-call',
+    find: 'isConsensus(deps.policy(), level)',
+    by: 'false',
+  },
+  {
+    name: 'a value that expires during a round reported absent without a tombstone',
+    file: 'node/requests/read-call',
+    find: 'this.#chosenExpired = state;',
+    by: 'this.#chosenExpired = state; return this.#answer({ accepted, state, holding, answered }, 1);',
+  },
+  {
     name: 'a span skipped although a key was created in it',
     file: 'node/scan/range-reader',
     find: 'reply.created === null',

@@ -6,8 +6,10 @@ import { Prng } from './prng.js';
 
 const LASTING = ['b', 'd', 'f', 'h'];
 const COMING_AND_GOING = ['a', 'c', 'e', 'g'];
+/** Larger clock skew would make nodes reject each other's ballots and block all writes. */
+const OFFSET_MAX_MS = 200;
 
-/** Generates a run in which clients scan a range of permanent keys while others create and delete keys in it. */
+/** Generates a run in which clients scan a range of permanent keys while others create, renew and delete keys in it. */
 export function drawScanPlan(seed: number, scheduler?: SchedulerKind, hasMembers = false): Plan {
   const plan = (hasMembers ? drawMemberPlan : drawPlan)(seed, scheduler);
   const random = new Prng(seed, 'scan');
@@ -16,6 +18,9 @@ export function drawScanPlan(seed: number, scheduler?: SchedulerKind, hasMembers
   const after = Math.floor(operations / 3);
   const restart: Fault = { kind: 'crash', nodes: [random.pick(['n1', 'n2', 'n3'])], after, forMs: 5 };
   const faults = plan.faults.filter(({ kind }) => !['policy', 'jump', 'drift'].includes(kind));
+  const expiry = new Prng(seed, 'scan expiry');
+  const expires = expiry.chance(0.5);
+  const skewed = expires ? Object.keys(plan.clockOffsetMs) : [];
   return {
     ...plan,
     policy: 'PC/EC',
@@ -23,13 +28,14 @@ export function drawScanPlan(seed: number, scheduler?: SchedulerKind, hasMembers
     scan: drawScans(LASTING, ['a', 'e'], random),
     workload: {
       ...plan.workload,
-      kinds: { get: 1, put: 3, cas: 1, create: 3, delete: 4 },
+      kinds: expires
+        ? { get: 2, put: 3, cas: 4, create: 2, delete: 1 }
+        : { get: 1, put: 3, cas: 1, create: 3, delete: 4 },
       levels: { ONE: 0, QUORUM: 6, ALL: 1 },
-      expiring: 0,
+      expiring: expires ? 0.7 : 0,
       thinkMs: Math.max(40, plan.workload.thinkMs),
     },
-    // Large clock skew would make nodes reject each other's ballots and block all writes.
-    clockOffsetMs: {},
+    clockOffsetMs: Object.fromEntries(skewed.map((node) => [node, expiry.pick([-OFFSET_MAX_MS, 0, OFFSET_MAX_MS])])),
     faults: random.chance(0.5) ? [...faults, restart] : faults,
   };
 }

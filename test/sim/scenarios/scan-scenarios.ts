@@ -66,6 +66,52 @@ export const SCAN_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'renewal on a slow clock',
+    title: 'a key that a scan omitted as expired cannot be renewed through a node with a slow clock',
+    text: `
+      clock n1 -400ms
+      a: put x 1 ttl 200ms at ALL via n1    => ok linearizable
+      run 220ms
+      s: scan via n2                        => nothing
+      b: put x 2 if a via n1                => CONDITION_FAILED
+    `,
+  },
+  {
+    name: 'renewal in flight',
+    title: 'a scan does not omit an expired key whose renewal then succeeds',
+    text: `
+      a: put x 1 ttl 200ms at ALL via n1    => ok linearizable
+      run 120ms
+      hold accept:n1>n2 accept:n1>n3 follow:n1>n2 follow:n1>n3
+      b: put x 2 if a via n1                => waiting
+      hold n1>n2 n1>n3
+      run 20ms
+      s: scan via n2                        => nothing
+      mend
+      run 900ms
+      r: get x via n1                       => absent linearizable
+    `,
+  },
+  {
+    name: 'expiry during a round',
+    title: 'a read commits the tombstone of a value that expires while the replicas are made to agree on it',
+    text: `
+      clock n1 -400ms
+      cut accept:n1>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
+      a: put x 1 ttl 600ms via n1           => ok linearizable
+      disks                                 => n1 1, n2 none, n3 1
+      cut read:n2>n1 compare:n2>n1
+      cut accept:n2>n1 accept:n2>n3
+      r: get x via n2                       => waiting
+      hold prepare:n2>n1 prepare:n2>n3
+      run 560ms
+      mend
+      run 90ms
+      r                                     => absent linearizable
+      b: put x 2 if a via n1                => CONDITION_FAILED
+    `,
+  },
+  {
     name: 'created in span',
     title: 'a scan does not skip a deleted span in which a key was created',
     text: `${CREATED_IN_SPAN}
