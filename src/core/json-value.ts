@@ -8,6 +8,7 @@
  * A plain object that looks like one of these is wrapped as {"$object": …}.
  */
 /* oxlint-disable no-restricted-globals -- Dates are data here; this file never reads the clock. */
+import { parseDate } from './date-text.js';
 import { type FulcrumError, invalidArgument } from './errors.js';
 import { errorFields, withErrorFields } from './error-fields.js';
 import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from './defaults.js';
@@ -30,7 +31,7 @@ const MARKS = [
 type Mark = (typeof MARKS)[number];
 
 /** Returns the object's type tag, or undefined for a plain object. */
-function markOf(object: object): Mark | undefined {
+export function markOf(object: object): Mark | undefined {
   const names = Object.keys(object);
   return names.length === 1 ? MARKS.find((mark) => mark === names[0]) : undefined;
 }
@@ -162,23 +163,11 @@ function bytesOf(mark: Mark, content: Json | undefined): Uint8Array<ArrayBuffer>
   return new Uint8Array(bytes!);
 }
 
-/** An ISO 8601 calendar date in the extended format, optionally with a time and a UTC offset. */
-const ISO_DATE =
-  /^((?:\d{4}|[+-]\d{6})(?:-(?:0[1-9]|1[0-2])(?:-(\d\d))?)?)(?:T(\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?)(?:(Z)|([+-]\d\d)(?::?(\d\d))?)?)?$/;
-
-/** `new Date` alone would guess at 04/03/2024, turn 30 February into March, and use the machine's time zone. */
-function dateOf(iso: string): Date {
-  const invalid = (): FulcrumError => malformed('$date', 'an ISO 8601 date such as 2024-03-04 or 2024-03-04T15:30:00Z');
-  const [, date, day, time, utc, hours, minutes = '00'] = ISO_DATE.exec(iso) ?? [];
-  if (date === undefined || date.startsWith('-000000') || (time !== undefined && day === undefined)) throw invalid();
-  if (time !== undefined && utc === undefined && hours === undefined)
-    throw malformed('$date', 'a time zone after the time, such as Z or +01:00');
-  const parsed = new Date(
-    time === undefined ? date : `${date}T${time.replace(',', '.')}${utc ?? `${hours}:${minutes}`}`,
-  );
-  const isRealDay = day === undefined || new Date(date).getUTCDate() === Number(day);
-  if (Number.isNaN(parsed.getTime()) || !isRealDay) throw invalid();
-  return parsed;
+function dateOf(text: string): Date {
+  const parsed = parseDate(text);
+  if (parsed === undefined) throw malformed('$date', 'an ISO 8601 date such as 2024-03-04 or 2024-03-04T15:30:00Z');
+  if (parsed.lacksZone) throw malformed('$date', 'a time zone after the time, such as Z or +01:00');
+  return parsed.date;
 }
 
 /** Digits of the largest storable bigint. Checked before parsing, which is slow for very long numbers. */
@@ -295,7 +284,7 @@ export const JSON_NESTING_MAX = 4 * NESTING_MAX;
 export const JSON_PARTS_MAX = 4 * VALUE_BYTES_MAX;
 
 /** Refuses text that no storable value has, before JSON.parse spends seconds and gigabytes on it. */
-function checkStructure(text: string): void {
+export function checkStructure(text: string): void {
   if (text.length <= JSON_NESTING_MAX) return;
   let [depth, parts] = [0, 0];
   for (let at = 0; at < text.length; at += 1) {
@@ -313,7 +302,7 @@ function checkStructure(text: string): void {
 }
 
 /** Returns the index of the quote that closes the string at `start`, or the length of the text. */
-function endOfString(text: string, start: number): number {
+export function endOfString(text: string, start: number): number {
   for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
     let backslashes = 0;
     while (text[at - 1 - backslashes] === '\\') backslashes += 1;
