@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { fromJson, toJson, type Json } from '../../src/core/json-value.js';
-import { parseRecord } from '../../src/bin/importing/etcd.js';
+import { parseRecord } from '../../src/bin/importing/json-text.js';
 import { pairOf } from '../../src/bin/importing/pairs.js';
 import { Warnings } from '../../src/bin/importing/records.js';
 import { formatLine, linesOf, type Line, type Pair } from '../../src/bin/ndjson.js';
@@ -13,7 +13,8 @@ import { FulcrumError, type ErrorCode } from '../../src/core/errors.js';
 const codec = new MsgpackValueCodec();
 
 function parseLine(line: string): Pair {
-  return pairOf(parseRecord(line), {}, new Warnings(() => undefined));
+  const context = { isForeign: false, warn: (): void => undefined };
+  return pairOf(parseRecord(line, context), {}, new Warnings(() => undefined), context);
 }
 
 function throughJson(value: unknown): unknown {
@@ -75,9 +76,13 @@ test('a key and value survive formatting as an NDJSON line and parsing', (t) => 
   t.deepEqual(parseLine(line), pair);
 });
 
-test('numbers that would lose precision are rejected, and every exported number is accepted', (t) => {
+test('long integers become bigints, overflows are rejected, and every exported number is accepted', (t) => {
   const imported = (text: string): unknown => parseLine(`{"key":"k","value":${text}}`).value;
-  for (const text of ['12345678901234567890', '-9007199254740993', '[1,{"a":9007199254740993}]', '1e400', '-1E+999']) {
+  t.deepEqual(imported('[12345678901234567890,{"a":-9007199254740993}]'), [
+    12345678901234567890n,
+    { a: -9007199254740993n },
+  ]);
+  for (const text of ['1e400', '-1E+999']) {
     t.throws(() => imported(text), { message: /would come back as/ }, text);
   }
   for (const text of ['"12345678901234567890"', '["\\"12345678901234567890"]', '0.12345678901234567890', '"1e400"']) {

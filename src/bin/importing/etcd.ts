@@ -1,24 +1,13 @@
 /** Reads the key-value objects that `etcdctl get -w json` prints. Their keys and values are base64. */
 import { isUtf8 } from 'node:buffer';
 import { invalidArgument } from '../../core/errors.js';
-import { parseJson, type Json } from '../../core/json-value.js';
 import type { Pair } from '../ndjson.js';
-import type { Warnings } from './records.js';
-
-export type Fields = { readonly [name: string]: Json | undefined };
+import type { Fields, Warnings } from './records.js';
 
 const FIELDS = new Set(['key', 'value', 'create_revision', 'mod_revision', 'version', 'lease']);
 
 export function isEtcdRecord(fields: Fields): boolean {
   return fields.create_revision !== undefined && fields.mod_revision !== undefined && typeof fields.key === 'string';
-}
-
-/** Like `parseJson`, but accepts etcd's 64-bit lease IDs, which are not stored. */
-export function parseRecord(text: string): Json {
-  const isLeased = text.includes('"mod_revision"') && text.includes('"lease"');
-  if (!isLeased) return parseJson(text);
-  const json = parseJson(text.replace(/("lease"\s*:\s*)(-?\d{16,})(?=\s*[,}])/, '$1"$2"'));
-  return typeof json === 'object' && json !== null && isEtcdRecord(json as Fields) ? json : parseJson(text);
 }
 
 /** Decodes a record. The value becomes text if it is valid UTF-8, and bytes otherwise. */
@@ -29,7 +18,7 @@ export function etcdPair(fields: Fields, warnings: Warnings): Pair {
   for (const name of Object.keys(fields)) if (!FIELDS.has(name)) warnings.ignoredField(name);
   if (fields.value === undefined)
     warnings.add('etcd value', 'etcd keys without a value are stored as empty text. Do not export with --keys-only.');
-  if (Number(fields.lease ?? 0) !== 0)
+  if ((fields.lease ?? 0) !== 0 && fields.lease !== '0')
     warnings.add('etcd lease', 'etcd keys with a lease will not expire: the file does not say when the lease ends.');
   return { key: key.toString(), value: isUtf8(value) ? value.toString() : new Uint8Array(value) };
 }

@@ -1,8 +1,8 @@
 /** Detects the format of an import file and starts its reader. Parser libraries are loaded on demand. */
 import { invalidArgument } from '../../core/errors.js';
 import { linesOf } from '../ndjson.js';
-import { parseRecord } from './etcd.js';
-import { HEAD_BYTES, openText, type Chunks } from './input.js';
+import { parseRecord } from './json-text.js';
+import { asWindows1252, HEAD_BYTES, openText, type Chunks } from './input.js';
 import { checkBlankRun, NOT_UTF8, type Format, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
 
 export interface Source {
@@ -25,16 +25,51 @@ export async function openSource(
   const text = input.head.toString().trimStart();
   const isEmpty = text === '' && input.head.length < HEAD_BYTES;
   if (isEmpty) warnings.add('empty', 'The input is empty.');
-  const format = isEmpty ? 'ndjson' : (options.format ?? detect(name, text));
+  const format = isEmpty ? 'ndjson' : (options.format ?? (options.records === undefined ? detect(name, text) : 'json'));
+  if (!isEmpty) checkOptions(format, options);
   if (format === 'csv' || format === 'tsv') {
     const { csvRecords } = await import('./csv-reader.js');
-    return { format, unit: 'Line', isEmpty, records: csvRecords(input, options, warnings) };
+    const legacy = options.encoding === undefined ? await asWindows1252(input) : undefined;
+    if (legacy !== undefined)
+      warnings.add(
+        'encoding',
+        'The input is not UTF-8, and is read as windows-1252. If that is wrong, use --encoding.',
+      );
+    return { format, unit: 'Line', isEmpty, records: csvRecords(legacy ?? input, options, warnings) };
   }
-  if (options.types !== undefined && !isEmpty)
-    throw invalidArgument(`--types applies to CSV and TSV, but the input is ${format}. Remove the option.`);
   if (format === 'ndjson') return { format, unit: 'Line', isEmpty, records: ndjsonRecords(input.chunks) };
   const { jsonRecords } = await import('./json-reader.js');
-  return { format, unit: 'Record', isEmpty, records: jsonRecords(input.chunks, format === 'etcd', warnings) };
+  return { format, unit: 'Record', isEmpty, records: jsonRecords(input.chunks, { ...options, format }, warnings) };
+}
+
+function checkOptions(format: Format, { types, quoting, headerRow, records, key }: ReadOptions): void {
+  const isTable = format === 'csv' || format === 'tsv';
+  for (const [flag, value, scope, applies] of [
+    ['--types', types, 'CSV and TSV', isTable],
+    ['--quoting', quoting, 'CSV and TSV', isTable],
+    ['--header-row', headerRow, 'CSV and TSV', isTable],
+    ['--records', records, 'the format json', format === 'json'],
+    ['--key', key, 'records with fields', format !== 'map'],
+  ] as const)
+    if (value !== undefined && !applies)
+      throw invalidArgument(`${flag} applies to ${scope}, but the input is ${format}. Remove the option.`);
+}
+
+/** Whether the second line continues the object on the first. After a truncated line of NDJSON, whole objects follow. */
+function hasMultiLineObject(text: string): boolean {
+  const [first = '', second = '', third = ''] = text.split(/[\r\n]\s*/, 3).map((line) => line.trimEnd());
+  if (!first.startsWith('{') || second === '' || isJson(first)) return false;
+  if (isJson(second)) return /^[,\]}]/.test(third);
+  return /[,:[{]$/.test(first) || /^[,:\]}]/.test(second);
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 const ETCD_RESPONSE =
@@ -46,6 +81,7 @@ function detect(name: string, text: string): Format {
   if (/^\[\s*[{\]]/.test(text)) return 'json';
   // Objects that span lines, as jq prints them, or that are separated by something other than LF.
   if (/^\{\s*\n|^\{[^\n]*\}[ \t]*\r[ \t\r]*\{/.test(text)) return 'json';
+  if (hasMultiLineObject(text)) return 'json';
   if (/^\{\s*"/.test(text)) return 'ndjson';
   if (extension === 'csv' || extension === 'tsv') return extension;
   if (text.startsWith('[')) return 'json';
@@ -64,9 +100,9 @@ async function* ndjsonRecords(chunks: Chunks): AsyncGenerator<SourceRecord> {
     last = number;
     yield {
       number,
-      parse: () => {
+      parse: (context) => {
         if (text === undefined) throw invalidArgument(NOT_UTF8);
-        return parseRecord(text);
+        return parseRecord(text, context);
       },
     };
   }

@@ -3,7 +3,7 @@ import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '..
 import type { Pair } from '../ndjson.js';
 import type { Source } from './formats.js';
 import { pairOf } from './pairs.js';
-import { quoted, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
+import { quoted, type ReadOptions, type RecordContext, type SourceRecord, type Warnings } from './records.js';
 
 export interface ImporterOptions extends ReadOptions {
   /** Maximum number of writes in flight. */
@@ -14,7 +14,16 @@ export interface ImporterOptions extends ReadOptions {
 export type Store = (pair: Pair, ttlMs: number | undefined) => Promise<unknown>;
 
 export interface Imported {
+  /** All records: the sum of `stored`, `replaced`, `expired` and `skipped`. */
+  readonly read: number;
+  /** Records that were written: the sum of `stored` and `replaced`. */
   readonly imported: number;
+  /** Distinct keys that were written. */
+  readonly stored: number;
+  /** Records that a later record with the same key overwrote. */
+  readonly replaced: number;
+  /** False if there were too many keys to remember, so that some replaced records may count as stored. */
+  readonly exact: boolean;
   /** Records whose expiry time had passed. */
   readonly expired: number;
   readonly skipped: number;
@@ -24,13 +33,23 @@ export interface Imported {
 
 const SKIPS_PRINTED_MAX = 10;
 const SKIPS_LISTED_MAX = 100_000;
-/** Duplicates are detected among this many keys, which bounds the memory of a large import. */
-const KEYS_REMEMBERED_MAX = 100_000;
+/** Bounds the memory for detecting repeated keys. Enough for a million keys of 16 characters. */
+const KEY_MEMORY_BYTES = 64 * 1024 * 1024;
+const KEY_OVERHEAD_BYTES = 48;
 
 export class Importer {
   readonly #inFlight = new Map<string, Promise<void>>();
   readonly #keys = new Set<string>();
-  readonly #counts = { imported: 0, expired: 0, skipped: 0, skippedLines: [] as number[] };
+  readonly #counts = {
+    read: 0,
+    imported: 0,
+    replaced: 0,
+    exact: true,
+    expired: 0,
+    skipped: 0,
+    skippedLines: [] as number[],
+  };
+  #keyBytes = 0;
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
@@ -50,6 +69,7 @@ export class Importer {
     const options = { ...this.options, format: this.source.format };
     try {
       for await (const record of this.source.records) {
+        this.#counts.read += 1;
         const pair = this.#usable(record, options);
         if (pair !== undefined) await this.#start(record.number, pair);
         if (this.#failure !== undefined) break;
@@ -58,16 +78,20 @@ export class Importer {
       await Promise.all(this.#inFlight.values());
     }
     if (this.#failure !== undefined) throw this.#failure;
-    const { imported, expired, skipped, skippedLines } = this.#counts;
+    const { imported, replaced, expired, skipped, skippedLines } = this.#counts;
     if (imported > 0 || this.source.isEmpty)
-      return { ...this.#counts, skippedLines: skippedLines.sort((a, b) => a - b) };
+      return { ...this.#counts, stored: imported - replaced, skippedLines: skippedLines.sort((a, b) => a - b) };
     const cause = expired + skipped === 0 ? 'it holds no records' : `${skipped} invalid and ${expired} expired records`;
     throw invalidArgument(`The input, read as ${this.source.format}, has nothing to import: ${cause}.`);
   }
 
   #usable(record: SourceRecord, options: ReadOptions): Pair | undefined {
+    const context: RecordContext = {
+      isForeign: options.key !== undefined || options.format === 'map',
+      warn: (kind, problem) => this.warnings.add(kind, `${this.source.unit} ${record.number} ${problem}`),
+    };
     try {
-      return pairOf(record.parse(), options, this.warnings);
+      return pairOf(record.parse(context), options, this.warnings, context);
     } catch (cause) {
       const problem = `${this.source.unit} ${record.number} cannot be used: ${withoutFinalPeriod(messageOf(cause))}.`;
       this.#fail(record.number, invalidArgument(problem, cause));
@@ -86,10 +110,6 @@ export class Importer {
       this.#counts.expired += 1;
       return;
     }
-    if (this.#keys.has(key)) {
-      const message = `${this.source.unit} ${number} repeats the key ${quoted(key)}. The last record of a key wins.`;
-      this.warnings.add('duplicate', message);
-    } else if (this.#keys.size < KEYS_REMEMBERED_MAX) this.#keys.add(key);
     const write = this.#write(number, pair, ttlMs).then(() => {
       this.#inFlight.delete(key);
       this.#wake?.();
@@ -101,13 +121,25 @@ export class Importer {
   async #write(number: number, pair: Pair, ttlMs: number | undefined): Promise<void> {
     try {
       await this.store(pair, ttlMs);
-      this.#counts.imported += 1;
+      this.#countWrite(number, pair.key);
     } catch (error) {
       if (error instanceof FulcrumError) {
         const message = `${this.source.unit} ${number}: ${withoutFinalPeriod(error.message)}.`;
         this.#fail(number, new FulcrumError({ ...error.toJSON(), message }, { cause: error }));
       } else this.#failure ??= error as Error;
     }
+  }
+
+  #countWrite(number: number, key: string): void {
+    this.#counts.imported += 1;
+    if (this.#keys.has(key)) {
+      this.#counts.replaced += 1;
+      const message = `${this.source.unit} ${number} repeats the key ${quoted(key)}. The last record of a key wins.`;
+      this.warnings.add('duplicate', message);
+    } else if (this.#keyBytes < KEY_MEMORY_BYTES) {
+      this.#keys.add(key);
+      this.#keyBytes += key.length + KEY_OVERHEAD_BYTES;
+    } else this.#counts.exact = false;
   }
 
   #fail(number: number, error: FulcrumError): void {

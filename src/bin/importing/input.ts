@@ -52,6 +52,18 @@ export async function openText(source: Chunks, encoding: string | undefined): Pr
   return peek(from === 'utf-8' ? input.chunks : transcode(input.chunks, from), showsFormat);
 }
 
+/**
+ * Reopens text that looks like Windows-1252, in which Western editions of Excel save CSV. Returns undefined for other
+ * text: damaged UTF-8 has valid sequences too, and other scripts have runs of non-ASCII bytes, or bytes such as 0x81.
+ */
+export async function asWindows1252({ head, chunks }: Input): Promise<Input | undefined> {
+  // The head may end inside a UTF-8 sequence.
+  const text = head.toString('latin1');
+  const isOther = /[\xc2-\xdf][\x80-\xbf]|[\x80-\xff]{3}|[\x81\x83\x8d\x8f\x90\x9d]/.test(text);
+  if (isOther || !/[\x80-\xff]/.test(text.slice(0, HEAD_BYTES - 3))) return undefined;
+  return peek(transcode(chunks, 'windows-1252'), showsFormat);
+}
+
 function utf16Of(start: string): string | undefined {
   if (/^(\xff\xfe|[^\0]\0[^\0]\0)/.test(start)) return 'utf-16le';
   return /^(\xfe\xff|\0[^\0]\0[^\0])/.test(start) ? 'utf-16be' : undefined;

@@ -1,24 +1,32 @@
 /**
- * Streams the records of JSON documents: the elements of a top-level array, other top-level objects, or the "kvs" of an
- * etcd response. The tokenizer only finds the boundaries. Each record is then parsed like a line of NDJSON, so that
- * numbers and strings mean the same in both formats.
+ * Streams the records of JSON documents: the elements of a top-level array, other top-level objects, the elements of an
+ * array in a top-level field, or the fields of a map. The tokenizer only finds the boundaries. Each record is then parsed
+ * like a line of NDJSON, so that numbers and strings mean the same in both formats.
  */
 import { isUtf8 } from 'node:buffer';
 import { Tokenizer, TokenParser, TokenType, type ParsedTokenInfo } from '@streamparser/json';
 import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
-import { JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/json-value.js';
+import { endOfString, JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/json-value.js';
 import { LINE_BYTES_MAX } from '../ndjson.js';
-import { parseRecord } from './etcd.js';
+import { parseRecord } from './json-text.js';
 import type { Chunks } from './input.js';
-import { NOT_UTF8, type SourceRecord, type Warnings } from './records.js';
+import { NOT_UTF8, quoted, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
 
-export async function* jsonRecords(chunks: Chunks, isEtcd: boolean, warnings: Warnings): AsyncGenerator<SourceRecord> {
-  const splitter = new RecordSplitter(isEtcd, warnings);
+export async function* jsonRecords(
+  chunks: Chunks,
+  options: ReadOptions,
+  warnings: Warnings,
+): AsyncGenerator<SourceRecord> {
+  const splitter = new RecordSplitter(options, warnings);
   for await (const chunk of chunks) yield* splitter.read(chunk);
   yield* splitter.read(undefined);
 }
 
 const ESCAPE = /\\[^]/g;
+/** Python writes these numbers, which the tokenizer does not know. */
+const NON_FINITE = /NaN|Infinity/g;
+/** The end of a chunk that may be the start of an escape or of a non-finite number. */
+const INCOMPLETE = /(\\|Na?|I[a-z]{0,6})$/;
 
 class RecordSplitter {
   readonly #tokenizer = new Tokenizer();
@@ -30,19 +38,21 @@ class RecordSplitter {
   #kept: Buffer[] = [];
   #keptFrom = 0;
   #length = 0;
-  #endsInEscape = false;
+  #incomplete = '';
   #depth = 0;
   /** Arrays, objects and commas since the end of the last record. */
   #parts = 0;
-  /** The depth at which the next value is a record, or undefined outside the "kvs" of an etcd response. */
+  /** The depth at which the next value is a record, or undefined outside the field that holds the records. */
   #recordDepth: number | undefined;
   /** The offset of the record that is being read. */
   #start: number | undefined;
-  /** The last top-level field name of an etcd response. */
-  #field: unknown;
+  /** The last top-level field name, if the records are inside a field. */
+  #field = '';
+  #fieldStart = 0;
+  #hasFoundArray = false;
 
   constructor(
-    private readonly isEtcd: boolean,
+    private readonly options: ReadOptions,
     private readonly warnings: Warnings,
   ) {
     this.#tokenizer.onToken = (token) => this.#take(token);
@@ -81,22 +91,28 @@ class RecordSplitter {
    * they are exact only for plain ASCII. Bad text then also fails one record instead of the whole file.
    */
   #masked(chunk: Buffer): Buffer {
-    const carried = this.#endsInEscape ? '\\' : '';
-    const text = (carried + chunk.toString('latin1')).replace(ESCAPE, '__');
-    this.#endsInEscape = text.endsWith('\\');
-    return Buffer.from(text.slice(carried.length).replace(/[\x80-\xff\\]/g, '_'), 'latin1');
+    const text = (this.#incomplete + chunk.toString('latin1'))
+      .replace(ESCAPE, '__')
+      .replace(NON_FINITE, (word) => '1'.repeat(word.length));
+    this.#incomplete = INCOMPLETE.exec(text.slice(-8))?.[0] ?? '';
+    return Buffer.from(text.slice(0, text.length - this.#incomplete.length).replace(/[\x80-\xff]/g, '_'), 'latin1');
   }
 
   #end(): void {
     if (this.#depth > 0) throw invalidArgument('the JSON ends early, so the file is probably incomplete');
+    this.#tokenizer.write(this.#incomplete);
     this.#tokenizer.end();
+    const { records } = this.options;
+    if (records !== undefined && !this.#hasFoundArray)
+      throw invalidArgument(`no top-level field ${quoted(records)} holds an array. Check --records`);
   }
 
   #take(info: ParsedTokenInfo): void {
     const { token, offset } = info;
     const opens = token === TokenType.LEFT_BRACE || token === TokenType.LEFT_BRACKET;
     const closes = token === TokenType.RIGHT_BRACE || token === TokenType.RIGHT_BRACKET;
-    if (this.#start === undefined) this.#between(info, opens, closes);
+    if (this.options.format === 'map') this.#followMap(info, closes);
+    else if (this.#start === undefined) this.#between(info, opens, closes);
     if (opens) this.#depth += 1;
     if (closes) this.#depth -= 1;
     if (opens || token === TokenType.COMMA) this.#parts += 1;
@@ -108,7 +124,7 @@ class RecordSplitter {
   /** Handles a token outside any record, which may start one. */
   #between(info: ParsedTokenInfo, opens: boolean, closes: boolean): void {
     const { token, offset } = info;
-    if (this.isEtcd) this.#followResponse(info);
+    if (this.options.format === 'etcd' || this.options.records !== undefined) this.#followWrapper(info);
     else if (this.#depth === 0) this.#recordDepth = token === TokenType.LEFT_BRACKET ? 1 : 0;
     const isRecord = this.#depth === this.#recordDepth && !closes && token !== TokenType.COMMA;
     this.#frame.write(isRecord && opens ? { token: TokenType.NULL, value: null } : info);
@@ -117,27 +133,61 @@ class RecordSplitter {
     else this.#found.push({ number: (this.#count += 1), parse: () => null });
   }
 
-  #followResponse({ token, value }: ParsedTokenInfo): void {
+  /** Finds the array of records among the top-level fields. */
+  #followWrapper({ token, offset }: ParsedTokenInfo): void {
+    if (this.#depth === 0) this.#field = '';
     if (this.#depth !== 1) return;
-    this.#recordDepth = token === TokenType.LEFT_BRACKET && this.#field === 'kvs' ? 2 : undefined;
-    if (token === TokenType.STRING) this.#field = value;
-    if (token === TokenType.TRUE && this.#field === 'more')
+    const { format, records = 'kvs' } = this.options;
+    if (token === TokenType.STRING) this.#fieldStart = offset;
+    if (token === TokenType.COLON)
+      this.#field = JSON.parse(this.#consume(this.#fieldStart, offset).toString()) as string;
+    this.#recordDepth = token === TokenType.LEFT_BRACKET && this.#field === records ? 2 : undefined;
+    this.#hasFoundArray ||= this.#recordDepth !== undefined;
+    if (format === 'etcd' && token === TokenType.TRUE && this.#field === 'more')
       this.warnings.add('etcd more', 'etcd has more keys than this file holds. Export again without --limit.');
   }
 
-  #cut(start: number, end: number): void {
+  /** A record of a map reaches from a top-level field name to the next top-level comma or the closing brace. */
+  #followMap(info: ParsedTokenInfo, closes: boolean): void {
+    const { token, offset } = info;
+    if (this.#depth === 0 && token !== TokenType.LEFT_BRACE)
+      throw invalidArgument('--format map needs an object such as {"theme": "dark"}');
+    if (this.#start !== undefined) {
+      if (this.#depth > 1 || !(closes || token === TokenType.COMMA)) return;
+      this.#cut(this.#start, offset);
+      this.#frame.write({ token: TokenType.COLON, value: ':' });
+      this.#frame.write({ token: TokenType.NULL, value: null });
+    }
+    this.#frame.write(info);
+    if (token === TokenType.STRING) this.#start = offset;
+  }
+
+  /** Returns a range of the input, and releases everything before its end. */
+  #consume(start: number, end: number): Buffer {
     const kept = this.#kept.length === 1 ? this.#kept[0]! : Buffer.concat(this.#kept);
     const bytes = kept.subarray(start - this.#keptFrom, end - this.#keptFrom);
     this.#kept = [kept.subarray(end - this.#keptFrom)];
     this.#keptFrom = end;
+    return bytes;
+  }
+
+  #cut(start: number, end: number): void {
+    const bytes = this.#consume(start, end);
     this.#parts = 0;
     this.#start = undefined;
     this.#found.push({
       number: (this.#count += 1),
-      parse: () => {
+      parse: (context) => {
         if (!isUtf8(bytes)) throw invalidArgument(NOT_UTF8);
-        return parseRecord(bytes.toString());
+        const text = bytes.toString();
+        return parseRecord(this.options.format === 'map' ? fieldAsRecord(text) : text, context);
       },
     });
   }
+}
+
+/** Turns `"a": 1` into `{"key":"a","value": 1}`. */
+function fieldAsRecord(field: string): string {
+  const nameEnd = endOfString(field, 0) + 1;
+  return `{"key":${field.slice(0, nameEnd)},"value"${field.slice(nameEnd)}}`;
 }

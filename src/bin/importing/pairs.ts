@@ -3,24 +3,27 @@ import { invalidArgument } from '../../core/errors.js';
 import { fromJson, type Json } from '../../core/json-value.js';
 import { isTtl, keyProblem } from '../../core/limits.js';
 import type { Pair } from '../ndjson.js';
-import { etcdPair, isEtcdRecord, type Fields } from './etcd.js';
-import { quoted, quotedList, type ReadOptions, type Warnings } from './records.js';
+import { etcdPair, isEtcdRecord } from './etcd.js';
+import { foreignValue, wrappedText } from './foreign-value.js';
+import { quoted, quotedList, type Fields, type ReadOptions, type RecordContext, type Warnings } from './records.js';
 
 const FIELDS = new Set(['key', 'value', 'ttlMs', 'expiresAtMs']);
 
 /** Throws INVALID_ARGUMENT if the record cannot be used. The message is a fragment for the caller to embed. */
-export function pairOf(record: Json, options: ReadOptions, warnings: Warnings): Pair {
+export function pairOf(record: Json, options: ReadOptions, warnings: Warnings, context: RecordContext): Pair {
   if (typeof record !== 'object' || record === null || Array.isArray(record))
     throw invalidArgument('it is not an object such as {"key": …, "value": …}');
-  const pair = unprefixed(record as Fields, options, warnings);
+  const pair = unprefixed(record as Fields, options, warnings, context);
   const key = `${options.prefix ?? ''}${pair.key}`;
   const problem = keyProblem(pair.key) ?? keyProblem(key);
   if (problem !== undefined) throw invalidArgument(problem);
   return { ...pair, key };
 }
 
-function unprefixed(fields: Fields, options: ReadOptions, warnings: Warnings): Pair {
-  if (options.key !== undefined) return { key: keyOf(fields, options.key), value: fromJson(fields as Json) };
+function unprefixed(fields: Fields, options: ReadOptions, warnings: Warnings, context: RecordContext): Pair {
+  if (options.key !== undefined)
+    return { key: keyOf(fields, options.key), value: foreignValue(fields as Json, context) };
+  if (options.format === 'map') return { key: keyOf(fields, 'key'), value: foreignValue(fields.value!, context) };
   if (options.format === 'etcd' || isEtcdRecord(fields)) return etcdPair(fields, warnings);
   const key = keyOf(fields, 'key');
   if (fields.value === undefined) throw invalidArgument('it has no "value". To store whole records, use --key key');
@@ -33,12 +36,27 @@ function keyOf(fields: Fields, name: string): string {
   if (!Object.hasOwn(fields, name)) {
     const names = Object.keys(fields);
     const others = names.length === 0 ? '' : `, only ${quotedList(names)}`;
-    throw invalidArgument(`it has no ${quoted(name)}${others}. Name the field that holds the key with --key`);
+    throw invalidArgument(`it has no ${quoted(name)}${others}. ${remedyForMissingKey(fields, name)}`);
   }
   const key = fields[name];
   if (typeof key === 'string') return key;
   if (typeof key === 'number' && Number.isSafeInteger(key)) return String(key);
+  // "$oid" and "$numberLong" are MongoDB's.
+  const identifier = wrappedText(key, '$bigint', '$oid', '$numberLong');
+  if (identifier !== undefined) return identifier;
   throw invalidArgument(`a key must be a string or a whole number, not ${quoted(JSON.stringify(key))}`);
+}
+
+function remedyForMissingKey(fields: Fields, key: string): string {
+  const arrays = Object.entries(fields).flatMap(([name, item]) => {
+    const first: unknown = Array.isArray(item) ? item[0] : undefined;
+    return typeof first === 'object' && first !== null ? [{ name: quoted(name), hasKey: key in first }] : [];
+  });
+  const array = arrays.find(({ hasKey }) => hasKey) ?? arrays[0];
+  const useKey = 'Name the field that holds the key with --key';
+  if (array === undefined) return `${useKey} or, if each field is a key, use --format map`;
+  const useArray = `To import the array ${array.name}, use --records ${array.name}`;
+  return array.hasKey ? useArray : `${useKey}. ${useArray}`;
 }
 
 function expiryOf({ ttlMs = null, expiresAtMs = null }: Fields): Pick<Pair, 'ttlMs' | 'expiresAtMs'> {

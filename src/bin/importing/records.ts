@@ -2,29 +2,47 @@
 import { invalidArgument } from '../../core/errors.js';
 import type { Json } from '../../core/json-value.js';
 
-export const FORMATS = ['ndjson', 'json', 'csv', 'tsv', 'etcd'] as const;
+export const FORMATS = ['ndjson', 'json', 'map', 'csv', 'tsv', 'etcd'] as const;
 export type Format = (typeof FORMATS)[number];
 
-export const CELL_TYPES = ['number', 'boolean', 'date', 'json'] as const;
+export const CELL_TYPES = ['number', 'boolean', 'date', 'utc', 'json'] as const;
 export type CellType = (typeof CELL_TYPES)[number];
+
+export const QUOTINGS = ['csv', 'none', 'postgres'] as const;
+export type Quoting = (typeof QUOTINGS)[number];
+
+export type Fields = { readonly [name: string]: Json | undefined };
 
 export interface ReadOptions {
   /** Default: detected from the content. */
   readonly format?: Format | undefined;
-  /** Default: UTF-8, or UTF-16 if the first bytes show it. */
+  /** Default: detected from the first bytes. */
   readonly encoding?: string | undefined;
   /** The field that holds the key. The whole record is then the value. */
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   /** The CSV columns that are not text. */
   readonly types?: ReadonlyMap<string, CellType> | undefined;
+  /** Default: as in CSV, except for the stray quotes of a TSV file. */
+  readonly quoting?: Quoting | undefined;
+  /** The position of the CSV header, starting at 1. Default: the first row that names the key column. */
+  readonly headerRow?: number | undefined;
+  /** The top-level JSON field that holds the array of records. */
+  readonly records?: string | undefined;
+}
+
+export interface RecordContext {
+  /** Whether the record has another program's layout, instead of the fields "key" and "value". */
+  readonly isForeign: boolean;
+  /** Reports a problem. Its text continues a sentence that starts with the record's position, such as "Line 3". */
+  readonly warn: (kind: string, problem: string) => void;
 }
 
 export interface SourceRecord {
   /** The line on which the record starts or, in a JSON document, its position. Starts at 1. */
   readonly number: number;
   /** Parses the record. Throws INVALID_ARGUMENT if it is malformed, which does not affect later records. */
-  parse(): Json;
+  parse(context: RecordContext): Json;
 }
 
 export const NOT_UTF8 = 'it is not UTF-8. Name the encoding of the file, for example with --encoding windows-1252';

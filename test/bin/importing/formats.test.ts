@@ -84,10 +84,15 @@ test('--key stores whole records, and --types converts only the named columns', 
   await t.throwsAsync(read('id;n;ok;on;doc\n1;1,5;;;', { key: 'id', types }), { message: /Line 2.*"n" holds "1,5"/ });
 });
 
-test('a legacy encoding is refused until it is named', async (t) => {
-  const bytes = Buffer.from('key,value\na,\xe9\x80\n', 'latin1');
-  await t.throwsAsync(read(bytes), { message: /Line 2.*--encoding/ });
-  t.deepEqual((await read(bytes, { encoding: 'windows-1252' })).pairs, [['a', 'é€']]);
+test('Windows-1252 is read with a warning, and other legacy encodings are refused until they are named', async (t) => {
+  const csv = (cell: string): Buffer => Buffer.from(`key,value\na,${cell}\n`, 'latin1');
+  const western = await read(csv('\x93Ren\xe9\x94 \x80'));
+  t.deepEqual(western.pairs, [['a', '“René” €']]);
+  t.regex(western.warnings, /read as windows-1252/);
+  for (const cell of ['\xec\xe8\xf0', '\xc3\xa9 \xff'])
+    await t.throwsAsync(read(csv(cell)), { message: /Line 2.*--encoding/ });
+  await t.throwsAsync(read(csv('\xe9'), { encoding: 'utf-8' }), { message: /not UTF-8/ });
+  t.deepEqual((await read(csv('\xec\xe8\xf0'), { encoding: 'windows-1251' })).pairs, [['a', 'мир']]);
 });
 
 test('unusable input is refused with its cause', async (t) => {
@@ -106,7 +111,7 @@ test('unusable input is refused with its cause', async (t) => {
     ['key,value\na,1\nb,"2\nc,3', /Line 3.*never closed/],
     ['[{"key":"a","value":1},', /record 2.*ends early/],
     ['[{"key":"a","value":1} {"key":"b","value":1}]', /record 2.*not JSON/],
-    ['[{"key":"a","value":12345678901234567890}]', /Record 1.*would come back/],
+    ['[{"key":"a","value":1e999}]', /Record 1.*would come back/],
   ] as const)
     await t.throwsAsync(read(input), { code: 'INVALID_ARGUMENT', message });
   await t.throwsAsync(read('{"key":\n', { skipInvalid: true }), { message: /nothing to import.*1 invalid/ });

@@ -67,7 +67,7 @@ test('brackets inside strings do not count as nesting', (t) => {
   );
 });
 
-test('$date accepts every exported date, and only unambiguous ISO 8601', (t) => {
+test('$date accepts every exported date, and no ambiguous one', (t) => {
   fc.assert(
     fc.property(fc.date({ noInvalidDate: true }), (date) => t.deepEqual(fromJson({ $date: date.toISOString() }), date)),
     SEEDED,
@@ -77,4 +77,81 @@ test('$date accepts every exported date, and only unambiguous ISO 8601', (t) => 
   for (const $date of ['04/03/2024', 'March 4, 2024', '1', '2024-3-4', '2023-02-29', '2024-13', '2024-03-04T25:00Z'])
     t.throws(() => fromJson({ $date }), { message: /ISO 8601/ }, $date);
   t.throws(() => fromJson({ $date: '2024-03-04T10:00:00' }), { message: /time zone/ });
+});
+
+test('$date accepts the dates of SQL, HTTP, mail, JavaScript and Unix tools', (t) => {
+  fc.assert(
+    fc.property(fc.integer({ min: 1e8, max: 4e9 }), (seconds) => {
+      const date = new Date(seconds * 1_000);
+      for (const $date of [date.toUTCString(), date.toString(), date.toISOString().replace('T', ' ')])
+        t.deepEqual(fromJson({ $date }), date, $date);
+    }),
+    SEEDED,
+  );
+  for (const $date of [
+    '2024-03-04 10:00:00Z',
+    '2024-03-04t10:00:00z',
+    '2024-03-04 10:00:00+00',
+    '2024-03-04 10:53:28+00:53:28',
+    '2024-03-04 10:00:00.000123 UTC',
+    '2024-03-04 11:00:00 +0100 CET',
+    '2024/03/04 06:30 -03:30',
+    'Mon, 4 Mar 2024 05:00:00 EST',
+    'Monday, 04-Mar-2024 10:00:00 GMT',
+    'March 4, 2024 12:00 PM GMT+0200',
+    'Mon Mar  4 10:00:00 UTC 2024',
+    'Mon Mar 4 11:00:00 2024 +0100',
+  ])
+    t.deepEqual(fromJson({ $date }), new Date('2024-03-04T10:00:00Z'), $date);
+  for (const $date of [
+    '30 Feb 2024 10:00 GMT',
+    '4 Mat 2024 10:00 GMT',
+    '04 Mar 24 10:00 GMT',
+    '04 Mar 2024 10:00',
+    '2024-03-04 10:00 CST',
+    '2024-03-04 10:00+25',
+    '2024-03-04 10:61Z',
+    '2024-03-04 10:00+00 BC',
+    '03/04/2024 10:00Z',
+  ])
+    t.throws(() => fromJson({ $date }), { code: 'INVALID_ARGUMENT' }, $date);
+});
+
+test('a map and a wrapped array read like JSON.parse, wherever chunks end', async (t) => {
+  await fc.assert(
+    fc.asyncProperty(
+      fc.dictionary(key, fc.oneof(text, fc.array(fc.dictionary(key, fc.integer()))), { minKeys: 1 }),
+      key,
+      size,
+      async (map, records, bytes) => {
+        const json = JSON.stringify(map, null, bytes % 2);
+        const pairs = Object.entries(JSON.parse(json) as object);
+        const fields = split('{', ' ', `"x":[NaN,-Infinity,"NaN"],${json.slice(1)}`, bytes);
+        t.deepEqual((await read(fields, { format: 'map' })).pairs, [['x', [NaN, -Infinity, 'NaN']], ...pairs]);
+        const wrapper = {
+          a: records,
+          b: { [records]: [1] },
+          [records]: pairs.map(([key, value]: [string, unknown]) => ({ key, value })),
+          c: [{}],
+        };
+        t.deepEqual((await read(split('', ' ', JSON.stringify(wrapper), bytes), { records })).pairs, pairs);
+      },
+    ),
+    { ...SEEDED, numRuns: 50 },
+  );
+});
+
+test('TSV without quoting is never misread without a warning, and always read with --quoting none', async (t) => {
+  const cell = fc.string({ unit: fc.constantFrom('"', 'a', ' '), maxLength: 4 }).filter((each) => !each.includes('""'));
+  await fc.assert(
+    fc.asyncProperty(fc.array(cell, { minLength: 1 }), async (cells) => {
+      const pairs = cells.map((each, at) => [`k${at}`, each]);
+      const tsv = `key\tvalue\n${pairs.map((pair) => pair.join('\t')).join('\n')}`;
+      t.deepEqual((await read(tsv, { quoting: 'none' })).pairs, pairs);
+      const detected = await read(tsv);
+      t.is(detected.read, pairs.length, tsv);
+      if (!detected.warnings.includes('are removed')) t.deepEqual(detected.pairs, pairs);
+    }),
+    SEEDED,
+  );
 });

@@ -43,14 +43,19 @@ test('a key keeps its expiry time through export and import, and --dry-run store
   const db = await cluster.connect();
   await db.put('session', 'ada', { ttlMs: 3_600_000 });
   const { expiresAtMs } = await db.get('session');
-  t.is((await run('export', 'out.ndjson')).code, 0);
+  const exported = await run('export', 'out.ndjson');
+  t.is(exported.code, 0);
+  t.notRegex(exported.err, /NDJSON/);
+  t.regex((await run('export', 'out.csv')).err, /writes uncompressed NDJSON.*\.csv/);
   await db.delete('session');
   t.like(JSON.parse((await run('import', 'out.ndjson', '--dry-run', '--json')).out), {
     imported: 1,
     sample: [{ key: 'session', value: 'ada', expiresAtMs }],
   });
   t.false((await db.get('session')).found);
-  t.is((await run('import', 'out.ndjson')).code, 0);
+  const imported = await run('import', 'out.ndjson');
+  t.is(imported.code, 0);
+  t.regex(imported.out, /^read 1 record: 1 key stored, 0 replaced by a later record, 0 skipped$/m);
   t.true(Math.abs((await db.get('session')).expiresAtMs! - expiresAtMs!) < 60_000);
 });
 

@@ -12,6 +12,8 @@ import { describeRate, rateOf, startProgress } from '../../terminal/progress.js'
 
 /** Lines are written in chunks of about this many characters. */
 const CHUNK_LENGTH = 64 * 1024;
+/** File extensions that suggest another format, or compression. */
+const OTHER_FORMAT = /\.(csv|tsv|json|xlsx?|xml|ya?ml|sql|sqlite3?|db|rdb|parquet|gz|tgz|tar|zip|zst|xz|bz2)$/i;
 
 export function setup(command: Command): void {
   addClient(command.argument('<file>', 'NDJSON file to write, sorted by key, or "-" for standard output'))
@@ -21,6 +23,11 @@ export function setup(command: Command): void {
 
 /** Writes every key with its value and expiry time to the file, in key order. */
 async function exportFile(file: string, options: ClientFlags, output: Output): Promise<void> {
+  const extension = OTHER_FORMAT.exec(file)?.[0];
+  if (extension !== undefined)
+    output.warning(
+      `export writes uncompressed NDJSON, one JSON object per line, although the name ends in ${extension}. Use .ndjson, or pipe "export -" to a converter.`,
+    );
   const since = performance.now();
   const progress = startProgress(`export ${file}`, undefined, 'keys');
   let exported = 0;

@@ -9,7 +9,7 @@ import { addClient, wholeNumber, type ClientFlags } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { openSource, type Source } from '../../importing/formats.js';
 import { Importer, type Imported, type ImporterOptions, type Store } from '../../importing/importer.js';
-import { CELL_TYPES, FORMATS, Warnings, type CellType } from '../../importing/records.js';
+import { CELL_TYPES, FORMATS, QUOTINGS, Warnings, type CellType } from '../../importing/records.js';
 import { formatLine } from '../../ndjson.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
@@ -26,7 +26,8 @@ interface ImportOptions extends ClientFlags, ImporterOptions {
 const HELP_DETAILS = `
 Reads NDJSON, a JSON array, CSV, TSV or the output of "etcdctl get -w json",
 plain or compressed with gzip. A record has the fields "key" and "value", and
-optionally "ttlMs" or "expiresAtMs". For any other records, use --key.`;
+optionally "ttlMs" or "expiresAtMs". For any other records, use --key.
+For a JSON object whose fields are the keys, use --format map.`;
 
 export function setup(command: Command): void {
   addClient(command.argument('<file>', 'file to read, or "-" for standard input'))
@@ -34,7 +35,10 @@ export function setup(command: Command): void {
     .option('--prefix <text>', 'put this text before every key')
     .option('--types <list>', `convert CSV columns from text: COLUMN=TYPE,… with ${CELL_TYPES.join(', ')}`, parseTypes)
     .addOption(new Option('--format <format>', 'format of the file (default: detected)').choices(FORMATS))
-    .option('--encoding <name>', 'text encoding, such as windows-1252 (default: UTF-8 or UTF-16)', parseEncoding)
+    .option('--records <field>', 'read the JSON array in this top-level field')
+    .option('--header-row <number>', 'row of the CSV header (default: detected)', wholeNumber(1, 100))
+    .addOption(new Option('--quoting <style>', 'how CSV or TSV cells are quoted (default: detected)').choices(QUOTINGS))
+    .option('--encoding <name>', 'text encoding, such as windows-1252 (default: detected)', parseEncoding)
     .option('--dry-run', 'check the whole file and show its first records, without a cluster')
     .option('--concurrency <number>', 'maximum number of writes in flight', wholeNumber(1, 10_000), 1_024)
     .option('--skip-invalid', 'skip invalid records instead of stopping at the first one')
@@ -86,12 +90,25 @@ async function importFile(file: string, options: ImportOptions, output: Output):
     done.expired === 0 ? '' : `; ${done.expired} already expired`,
   ].join('');
   const result = { file, ...counts, warnings: warnings.list(), ...rate };
-  if (options.dryRun !== true) return output.result(result, `imported ${describeRate(done.imported, rate)}${rest}`);
+  if (options.dryRun !== true)
+    return output.result(result, summaryOf(done, 'stored'), `imported ${describeRate(done.imported, rate)}${rest}`);
   output.result(
     { ...result, dryRun: true, sample: sample.map((line): unknown => JSON.parse(line)) },
     ...sample,
+    summaryOf(done, 'to store'),
     `would import ${done.imported.toLocaleString('en-US')}${rest}; nothing was stored`,
   );
+}
+
+function summaryOf({ read, stored, replaced, skipped, expired, exact }: Imported, action: string): string {
+  const count = (number: number): string => number.toLocaleString('en-US');
+  const parts = [
+    `${exact ? '' : 'at most '}${count(stored)} ${stored === 1 ? 'key' : 'keys'} ${action}`,
+    `${exact ? '' : 'at least '}${count(replaced)} replaced by a later record`,
+    `${count(skipped)} skipped`,
+    ...(expired === 0 ? [] : [`${count(expired)} expired`]),
+  ];
+  return `read ${count(read)} ${read === 1 ? 'record' : 'records'}: ${parts.join(', ')}`;
 }
 
 type Outcome = Imported & Pick<Source, 'format' | 'unit'>;

@@ -1,0 +1,61 @@
+/** Converts the cells of a CSV or TSV file to text, or to the type of their column. */
+import { isUtf8 } from 'node:buffer';
+import { parseDate } from '../../core/date-text.js';
+import { invalidArgument, messageOf } from '../../core/errors.js';
+import type { Json } from '../../core/json-value.js';
+import { parseRecord } from './json-text.js';
+import { NOT_UTF8, quoted, type CellType, type Quoting, type RecordContext } from './records.js';
+
+/** NULL and the escapes in the text format of PostgreSQL's COPY. */
+const NULL = '\\N';
+const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
+
+/** Decodes a cell that was read as Latin-1. */
+export function textOf(cell: string, quoting: Quoting | undefined, context: RecordContext): string | null {
+  if (cell === NULL && quoting === 'postgres') return null;
+  if (cell === NULL && quoting === undefined)
+    context.warn('null', `has ${NULL}, which is kept as text. For the text format of COPY, use --quoting postgres.`);
+  const text = quoting === 'postgres' ? cell.replace(/\\([0-7]{1,3}|x[\da-fA-F]{1,2}|.)/g, unescaped) : cell;
+  if (!/[\x80-\xff]/.test(text)) return text;
+  const bytes = Buffer.from(text, 'latin1');
+  if (!isUtf8(bytes)) throw invalidArgument(NOT_UTF8);
+  return bytes.toString();
+}
+
+function unescaped(_: string, code: string): string {
+  const byte = code.startsWith('x') ? parseInt(code.slice(1), 16) : parseInt(code, 8);
+  return Number.isNaN(byte) ? (ESCAPES[code] ?? code) : String.fromCharCode(byte % 256);
+}
+
+const CONVERSIONS: Readonly<Record<CellType, (text: string, context: RecordContext) => Json>> = {
+  json: parseRecord,
+  number: (text, context) => {
+    if (/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text)) return parseRecord(text, { ...context, isForeign: true });
+    if (/^nan$/i.test(text)) return { $number: 'NaN' };
+    if (/^-?inf(inity)?$/i.test(text)) return { $number: text.startsWith('-') ? '-Infinity' : 'Infinity' };
+    throw invalidArgument('write a number like -1234.5, without grouping, units or leading zeros');
+  },
+  boolean: (text) => {
+    if (/^(t|true|y|yes|on|1)$/i.test(text)) return true;
+    if (/^(f|false|n|no|off|0)$/i.test(text)) return false;
+    throw invalidArgument('write true or false, t or f, yes or no, or 1 or 0');
+  },
+  date: (text) => dateOf(text, false),
+  utc: (text) => dateOf(text, true),
+};
+
+function dateOf(text: string, assumesUtc: boolean): Json {
+  const parsed = parseDate(text);
+  if (parsed === undefined) throw invalidArgument('write an ISO 8601 date such as 2024-03-04 or 2024-03-04T15:30:00Z');
+  if (parsed.lacksZone && !assumesUtc)
+    throw invalidArgument('add a time zone such as Z or +01:00 or, if the times are in UTC, use the type utc');
+  return { $date: parsed.date.toISOString() };
+}
+
+export function typed(text: string, type: CellType, column: string, context: RecordContext): Json {
+  try {
+    return text === '' ? null : CONVERSIONS[type](text, context);
+  } catch (error) {
+    throw invalidArgument(`the ${type} column ${quoted(column)} holds ${quoted(text)}: ${messageOf(error)}`, error);
+  }
+}

@@ -1,0 +1,142 @@
+/** Splits CSV or TSV into rows, and makes sure that a stray quote does not hide the rows after it. */
+import { parse, CsvError } from 'csv-parse';
+import { invalidArgument, messageOf } from '../../core/errors.js';
+import type { Header } from './csv-header.js';
+import type { Chunks } from './input.js';
+import type { Quoting, Warnings } from './records.js';
+
+/** Enough for the largest value, even if quoting or base64 expands it. */
+const ROW_BYTES_MAX = 4 * 1024 * 1024;
+const LINE_END = /\r\n?|\n/g;
+const NO_QUOTING = 'If quotes are ordinary text in this file, use --quoting none';
+
+interface Row {
+  readonly line: number;
+  /** The bytes of each cell, as Latin-1. */
+  readonly cells: readonly string[];
+}
+
+interface ParsedRow {
+  readonly line: number;
+  /** Undefined if the input ends inside quotes. */
+  readonly cells: readonly string[] | undefined;
+  /** The row as it is written. */
+  readonly text: string;
+}
+
+/** Yields every row, including those before a syntax error. */
+export async function* rowsOf(
+  chunks: Chunks,
+  header: Header,
+  quoting: Quoting | undefined,
+  warnings: Warnings,
+): AsyncGenerator<Row> {
+  const check = new QuoteCheck(header, quoting === undefined, warnings);
+  for await (const rows of parsedRows(chunks, header))
+    for (const row of rows) {
+      const { line, cells, text } = row;
+      if (cells !== undefined && (header.dialect.quote === false || !text.includes('"'))) yield { line, cells };
+      else yield* check.rowsIn(row);
+    }
+}
+
+/** Spreadsheets and Python quote TSV cells as in CSV, but most other programs write quotes as ordinary text. */
+class QuoteCheck {
+  /** Whether an earlier cell was quoted because it had to be. */
+  #hasSeenQuoting = false;
+
+  constructor(
+    private readonly header: Header,
+    private readonly detectsQuoting: boolean,
+    private readonly warnings: Warnings,
+  ) {}
+
+  rowsIn({ line, cells, text }: ParsedRow): readonly Row[] {
+    const { dialect, names } = this.header;
+    const mayBeUnquoted = this.detectsQuoting && dialect.delimiter.includes('\t');
+    const isValid = cells !== undefined && isValidCsv(text, cells, dialect.delimiter);
+    const spansLines = cells?.some((cell) => /[\r\n]/.test(cell)) ?? true;
+    const unquoted = spansLines || mayBeUnquoted ? this.#unquotedRows(line, text) : undefined;
+    if (mayBeUnquoted && unquoted !== undefined) {
+      const hasStrayPair = spansLines && !this.#hasSeenQuoting && text.split('"').length === 3;
+      if (!isValid || cells.length < names.length || hasStrayPair) {
+        const message = `The quotes on line ${line} are read as text. If they enclose a cell, use --quoting csv.`;
+        if (isValid || spansLines) this.warnings.add('stray quote', message);
+        return unquoted;
+      }
+    }
+    if (cells === undefined)
+      throw invalidArgument(`Line ${line} cannot be read: a quote is never closed. ${NO_QUOTING}.`);
+    if (!isValid && !mayBeUnquoted) {
+      const remedy = 'Put quotes around the whole cell, and double each quote inside it';
+      throw invalidArgument(`Line ${line} cannot be read: a quote is misplaced. ${remedy}. ${NO_QUOTING}.`);
+    }
+    const isSuspect = mayBeUnquoted ? !isValid || cells.some((cell) => cell.includes('\t')) : unquoted !== undefined;
+    if (spansLines && isSuspect && this.detectsQuoting)
+      this.warnings.add('rows in cell', `A quoted cell on line ${line} seems to hold whole rows. ${NO_QUOTING}.`);
+    if (mayBeUnquoted && isValid && !this.#hasSeenQuoting && /(^|\t)"/.test(text)) {
+      this.#hasSeenQuoting = unquoted === undefined || /[^\t]""/.test(text) || line <= this.header.index + 1;
+      if (!this.#hasSeenQuoting)
+        this.warnings.add('quotes', `The quotes around a cell on line ${line} are removed. ${NO_QUOTING}.`);
+    }
+    return [{ line, cells }];
+  }
+
+  /** Reads the text without quoting. Returns undefined unless each line is then blank or a complete row with a key. */
+  #unquotedRows(line: number, text: string): Row[] | undefined {
+    const { dialect, names, keyAt } = this.header;
+    const delimiter = dialect.delimiter.at(-1)!;
+    const rows: Row[] = [];
+    for (const [at, each] of text.split(LINE_END).entries()) {
+      if (each === '') continue;
+      const cells = each.replaceAll(dialect.delimiter[0]!, delimiter).split(delimiter);
+      if (cells.length !== names.length || cells[keyAt] === '') return undefined;
+      rows.push({ line: line + at, cells });
+    }
+    return rows;
+  }
+}
+
+/** Whether each cell that starts with a quote follows RFC 4180. A quote inside another cell, as in 27", is text. */
+function isValidCsv(text: string, cells: readonly string[], delimiters: readonly string[]): boolean {
+  let at = 0;
+  return cells.every((cell) => {
+    const written = text[at] === '"' ? `"${cell.replaceAll('"', '""')}"` : cell;
+    if (!text.startsWith(written, at) || /^ +"/.test(written)) return false;
+    at += written.length;
+    at += delimiters.find((delimiter) => text.startsWith(delimiter, at))?.length ?? 0;
+    return true;
+  });
+}
+
+/** Yields the rows that each chunk completes. */
+async function* parsedRows(chunks: Chunks, { dialect }: Header): AsyncGenerator<ParsedRow[]> {
+  const rows: ParsedRow[] = [];
+  let [line, rest, restStart] = [1, '', 0];
+  const parser = parse({
+    ...dialect,
+    on_record: (cells: string[], { bytes }) => {
+      const text = rest.slice(0, bytes - restStart);
+      rows.push({ line, cells, text });
+      line += text.match(LINE_END)?.length ?? 0;
+      [rest, restStart] = [rest.slice(text.length), bytes];
+      return null;
+    },
+  });
+  // Errors arrive through the callbacks of write() and end().
+  parser.on('error', () => undefined);
+  async function* feed(chunk?: Buffer): AsyncGenerator<ParsedRow[]> {
+    rest += chunk?.toString('latin1') ?? '';
+    const error = await new Promise((done) => (chunk === undefined ? parser.end(done) : parser.write(chunk, done)));
+    yield rows.splice(0);
+    if (error instanceof CsvError && error.code === 'CSV_QUOTE_NOT_CLOSED')
+      yield [{ line, cells: undefined, text: rest }];
+    else if (error != null) throw invalidArgument(`Line ${line} cannot be read: ${messageOf(error)}.`, error);
+    // The parser's own size limit does not count delimiters.
+    if (rest.length <= ROW_BYTES_MAX) return;
+    const problem = `The row on line ${line} is longer than ${ROW_BYTES_MAX / 1024 / 1024} MiB`;
+    throw invalidArgument(`${problem}. Check it for an unclosed quote. ${NO_QUOTING}.`);
+  }
+  for await (const chunk of chunks) yield* feed(chunk);
+  yield* feed();
+}
