@@ -28,14 +28,9 @@ export function setup(command: Command): void {
 async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const options = preferLocalCluster(given, output);
   const cluster = usesClusterFile(options) ? await locateCluster(options) : undefined;
-  if (cluster !== undefined && options.tlsCert !== process.env['FULCRUM_TLS_CERT'])
-    output.warning(
-      'With a cluster file, status reads /readyz and needs no certificate. Add --nodes to use the TLS flags.',
-    );
-  const { name, replicas, reports, policy: configured } = await clusterStatus(cluster, options);
-  const { zones, state: reporterState } = bestConnected(reports);
-  const zoneOf = (id: string): string | undefined => zones?.find((zone) => zone.nodes.includes(id))?.zone;
-  const nodes = reports.map(({ zones: _zones, ...node }) => ({ ...node, zone: zoneOf(node.id) }));
+  const { name, replicas, reports, policy: configured } = await clusterStatus(cluster, options, output);
+  const { zones } = bestConnected(reports);
+  const nodes = reports.map(({ zones: _zones, ...node }) => ({ ...node, zone: zoneOf(zones, node.id) }));
   const survivesZoneLoss = zones?.every(({ survivesLoss }) => survivesLoss);
   const stand = latestPolicyStatus(nodes.map(({ policy }) => policy));
   const { policy, epoch, settled } = stand ?? { policy: configured, epoch: null, settled: null };
@@ -56,12 +51,7 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
     table(nodes, output.style),
     ...zoneLines(zones, output.style),
   );
-  const isPending = ({ id, zone }: NodeTopology): boolean =>
-    zone !== undefined && (zones === undefined || zone !== (zoneOf(id) ?? zone));
-  if (reporterState === 'up' && cluster?.topology.nodes.some(isPending) === true)
-    output.warning('The zones in the cluster file are not in effect. Apply them with: npx fulcrum zones --apply');
-  if (cluster !== undefined)
-    for (const warning of expiryWarnings(await expiries(cluster), Date.now())) output.warning(warning);
+  if (cluster !== undefined) await warnAboutFile(cluster, bestConnected(reports), output);
   for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);
   const ready = nodes.filter((node) => node.ready).length;
   if (nodes.every(({ state }) => state === 'down'))
@@ -69,11 +59,33 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   return ready === nodes.length ? EXIT.done : ready === 0 ? EXIT.failed : EXIT.notFound;
 }
 
-async function clusterStatus(cluster: ClusterFile | undefined, options: NodesOptions): Promise<ClusterStatus> {
+async function clusterStatus(
+  cluster: ClusterFile | undefined,
+  options: NodesOptions,
+  output: Output,
+): Promise<ClusterStatus> {
   // Imported lazily, because gRPC is slow to load.
   if (cluster === undefined) return (await import('../cluster/remote-status.js')).remoteStatus(options);
+  if (options.tlsCert !== process.env['FULCRUM_TLS_CERT'])
+    output.warning(
+      'With a cluster file, status reads /readyz and needs no certificate. Add --nodes to use the TLS flags.',
+    );
   const { name, replicas, policy, nodes } = cluster.topology;
   return { name, replicas, policy, reports: await Promise.all(nodes.map((node) => nodeStatus(cluster, node))) };
+}
+
+/** Warns of zones in the cluster file that are not in effect, and of certificates that expire soon. */
+async function warnAboutFile(cluster: ClusterFile, { zones, state }: ProcessStatus, output: Output): Promise<void> {
+  const isPending = ({ id, zone }: NodeTopology): boolean =>
+    zone !== undefined && (zones === undefined || zone !== (zoneOf(zones, id) ?? zone));
+  if (state === 'up' && cluster.topology.nodes.some(isPending))
+    output.warning('The zones in the cluster file are not in effect. Apply them with: npx fulcrum zones --apply');
+
+  for (const warning of expiryWarnings(await expiries(cluster), Date.now())) output.warning(warning);
+}
+
+function zoneOf(zones: ProcessStatus['zones'], id: string): string | undefined {
+  return zones?.find((zone) => zone.nodes.includes(id))?.zone;
 }
 
 /** Returns the node that reaches the most peers. In a partition, its view is that of the larger side. */

@@ -68,7 +68,8 @@ async function answered<T>(asked: readonly Promise<T>[]): Promise<[T, ...T[]]> {
 
 async function firstAnswering(clients: readonly AdminClient[]): Promise<AdminClient> {
   return Promise.any(clients.map((client) => client.status(ASK_TIMEOUT_MS).then(() => client))).catch(
-    ({ errors }: AggregateError) => {
+    (error: unknown) => {
+      const { errors } = error as AggregateError;
       throw (
         errors.find(isAccessDenied) ??
         retryableRefusal('UNAVAILABLE', 'No node answers, so the policy was not changed.')
