@@ -12,3 +12,5 @@ const FILES = ['dist/index.node.mjs', 'dist/redis_lua.mjs', 'dist/redis_lua.wasm
 
 mkdirSync(to, { recursive: true });
 for (const file of FILES) copyFileSync(join(from, file), join(to, basename(file)));
+// The package omits the notices of the interpreter, the compiler's runtime and the C library.
+copyFileSync(join(root, 'scripts', 'lua-runtime-notices.txt'), join(to, 'RUNTIME_NOTICES.txt'));
