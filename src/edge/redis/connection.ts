@@ -202,6 +202,9 @@ export class Connection {
       return refusal === undefined
         ? enqueue(transaction, command!, new Pending(words, session, this.#context, command))
         : transaction.abort(refusal);
+    // A transaction must end even if its token was revoked, because AUTH is not allowed inside one.
+    if (refusal === NO_AUTH && ['EXEC', 'DISCARD'].includes(command!.name))
+      session.transaction = session.watch = undefined;
     return refusal ?? carryOut(command!, pending);
   }
 

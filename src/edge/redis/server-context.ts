@@ -5,6 +5,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
 import type { UserClients } from '../gateway/user-clients.js';
+import { CredentialStatus } from './credential-status.js';
 import { KeyChangeFeed } from './pubsub/key-change-feed.js';
 import { ErrorReply } from './resp/reply.js';
 import { ScanCursors } from './scan-cursors.js';
@@ -12,6 +13,8 @@ import { ScriptCache } from './scripting/script-cache.js';
 import { ScriptRunner } from './scripting/script-runner.js';
 import type { UserEntry, RedisSession } from './session.js';
 import { KeyQueues, type KeyStore } from './store/key-queues.js';
+
+const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 
 export interface ServerDeps {
   /** Client for anonymous connections, or undefined if authentication is required. The caller must close it. */
@@ -43,8 +46,8 @@ export class ServerContext {
   readonly #log: Log;
   readonly #users: Pick<UserClients, 'use'>;
   readonly #anonymous: UserEntry | undefined;
-  /** Key queues and change feed per SDK client, shared by all connections of the same user. */
-  readonly #shared = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'changeFeed'>>();
+  /** State per SDK client, shared by all connections of the same user. */
+  readonly #shared = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'changeFeed' | 'credentials'>>();
 
   constructor({ client, users, clock, random, version, log, strictTransactions = false }: ServerDeps) {
     this.#log = log;
@@ -67,15 +70,18 @@ export class ServerContext {
   /** Authenticates a token. Throws WRONGPASS if it is invalid. */
   async authenticate(token: string): Promise<UserEntry> {
     try {
-      return await new Promise<UserEntry>((resolve, reject) => {
+      const entry = await new Promise<UserEntry>((resolve, reject) => {
         const stay = (client: Client): Promise<void> =>
           new Promise((leave) => resolve(this.#entry(client, token.split(':', 1)[0], leave)));
         this.#users.use(token, stay).catch(reject);
       });
+      if (!entry.credentials.isRevoked) return entry;
+      entry.leave();
+      throw new ErrorReply(`${WRONG_PASSWORD} The token is no longer valid.`);
     } catch (error) {
       if (!(error instanceof FulcrumError) || !['UNAUTHENTICATED', 'INVALID_ARGUMENT'].includes(error.code))
         throw error;
-      throw new ErrorReply(`WRONGPASS invalid username-password pair or user is disabled. ${error.message}`);
+      throw new ErrorReply(`${WRONG_PASSWORD} ${error.message}`);
     }
   }
 
@@ -101,6 +107,7 @@ export class ServerContext {
     const shared = this.#shared.get(store) ?? {
       turns: new KeyQueues({ store, clock, random }),
       changeFeed: new KeyChangeFeed(store),
+      credentials: new CredentialStatus(store),
     };
     this.#shared.set(store, shared);
     return { store, ...shared, user, leave };

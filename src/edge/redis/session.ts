@@ -1,6 +1,7 @@
 /** Per-connection state: user, protocol version, consistency level, transaction and subscriptions. */
 import type { Level } from '../../core/level.js';
 import type { Receipt } from '../../core/receipt.js';
+import type { CredentialStatus } from './credential-status.js';
 import { NO_AUTH } from './error-replies.js';
 import type { KeyChangeFeed } from './pubsub/key-change-feed.js';
 import type { Subscriptions } from './pubsub/subscriptions.js';
@@ -17,6 +18,7 @@ export interface UserEntry {
   readonly store: KeyStore;
   readonly turns: KeyQueues;
   readonly changeFeed: KeyChangeFeed;
+  readonly credentials: CredentialStatus;
   /** The user name, or undefined for an anonymous connection. */
   readonly user: string | undefined;
   leave(): void;
@@ -70,7 +72,7 @@ export class RedisSession {
   }
 
   get isIn(): boolean {
-    return this.#entry !== undefined;
+    return this.#entry !== undefined && !this.#entry.credentials.isRevoked;
   }
 
   get user(): string | undefined {

@@ -21,6 +21,7 @@ export type WriteFault = 'lost' | 'dropped' | undefined;
 
 export class MemoryStore implements KeyStore {
   readonly nearCache = undefined;
+  readonly onEvent = () => (): void => undefined;
   readonly own = undefined;
   readonly atHand = (): undefined => undefined;
   readonly cluster = { name: 'memory', policy: 'PC/EC', replicas: 3, nodes: [] } as const;

@@ -34,6 +34,7 @@ export type KeyStore = Pick<
   | 'listKeys'
   | 'followKeys'
   | 'cluster'
+  | 'onEvent'
   | 'nearCache'
 >;
 
