@@ -47,6 +47,14 @@ export const SCRIPT_CASES: readonly (readonly [script: string, reply: DecodedRep
   ['return (', "-ERR Error compiling script (new function): user_script:1: unexpected symbol near '<eof>'"],
   ['return cjson.encode(cjson.decode("[1,{\\"a\\":2}]"))', '[1,{"a":2}]'],
   ['return {cmsgpack.unpack(cmsgpack.pack(7)), bit.band(6, 3), struct.pack(">H", 16706)}', [7, 2, 'AB']],
+  ['return string.format("%d %x", "1798507672123", 2^40)', '1798507672123 10000000000'],
+  ['return ("%d"):format(-2^40)', '-1099511627776'],
+  ['return {struct.unpack(">I8l", struct.pack(">I8l", 2^40, -2^40))}', [2 ** 40, -(2 ** 40), 17]],
+  ['return tonumber("ffffffffff", 16)', 2 ** 40 - 1],
+  [
+    '\nstring.format("%d", "x")',
+    "-ERR user_script:2: bad argument #2 to 'format' (number expected, got string) script: SHA, on @user_script:2.",
+  ],
   ['return redis.sha1hex("")', 'da39a3ee5e6b4b0d3255bfef95601890afd80709'],
   ['return redis.replicate_commands()', 1],
 ];

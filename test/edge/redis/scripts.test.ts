@@ -1,7 +1,9 @@
 /** Lua scripts on an in-memory store. */
 import { createHash } from 'node:crypto';
 import test from 'ava';
+import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { SCRIPTS_MAX, ScriptCache, scriptOf } from '../../../src/edge/redis/scripting/script-cache.js';
+import { ScriptRunner } from '../../../src/edge/redis/scripting/script-runner.js';
 import { replyText } from './raw-redis.js';
 import { startTestEndpoint } from './redis-rig.js';
 import { SCRIPT_CASES } from './script-cases.js';
@@ -88,15 +90,77 @@ test('the script cache evicts the least recently used script', (t) => {
   const cache = new ScriptCache();
   const scripts = Array.from({ length: SCRIPTS_MAX + 1 }, (_, index) => scriptOf(Buffer.from(`return ${index}`)));
   for (const script of scripts) {
-    cache.add(script);
-    cache.get(scripts[0]!.sha);
+    cache.add('ada', script);
+    cache.get('ada', scripts[0]!.sha);
   }
   t.deepEqual(
-    scripts.filter(({ sha }) => cache.get(sha) === undefined),
+    scripts.filter(({ sha }) => cache.get('ada', sha) === undefined),
     [scripts[1]],
   );
   const large = Array.from({ length: 17 }, (_, index) => scriptOf(Buffer.alloc(1024 * 1024, index)));
-  for (const script of large) cache.add(script);
-  t.is(cache.get(large[0]!.sha), undefined);
-  t.truthy(cache.get(large[1]!.sha));
+  for (const script of large) cache.add('ada', script);
+  t.is(cache.get('ada', large[0]!.sha), undefined);
+  t.truthy(cache.get('ada', large[1]!.sha));
+});
+
+test("one user's flush or many scripts do not remove another user's scripts", (t) => {
+  const cache = new ScriptCache();
+  const script = scriptOf(Buffer.from('return'));
+  cache.add('ada', script);
+  t.is(cache.get('bob', script.sha), script);
+  for (let index = 0; index <= SCRIPTS_MAX; index++) cache.add('bob', scriptOf(Buffer.from(`return ${index}`)));
+  for (let index = 0; index < 17; index++) cache.add('bob', scriptOf(Buffer.alloc(1024 * 1024, index)));
+  cache.clear('bob');
+  t.is(cache.get('ada', script.sha), script);
+});
+
+test.serial("a script does not wait for another user's whole backlog", async (t) => {
+  const runner = new ScriptRunner(systemClock);
+  t.teardown(() => runner.close());
+  const job = { ...scriptOf(Buffer.from('return')), mode: 'read', keys: [], args: [], held: null, nowMs: 0 } as const;
+  const served: string[] = [];
+  const run = (user: string): Promise<number> => runner.run({ ...job, user }).then(() => served.push(user));
+  await Promise.all(['ada', 'ada', 'ada', 'bob', 'bob'].map(run));
+  t.deepEqual(served, ['ada', 'bob', 'ada', 'bob', 'ada']);
+});
+
+test.serial('a script leaves no Lua state behind', async (t) => {
+  const { redis } = await startTestEndpoint(t);
+  const observe = `return {
+    collectgarbage('count') < 256, collectgarbage('setpause', 200), collectgarbage('setstepmul', 200),
+    cjson.encode({{123457}}), cjson.encode(cjson.decode('[[]]')), {cjson.encode_sparse_array()},
+    cjson.encode_keep_buffer(), cjson.encode_invalid_numbers(), cjson.decode_invalid_numbers(), #KEYS, #ARGV}`;
+  const initial = await redis.ask('EVAL', observe, 0);
+  t.true(Array.isArray(initial));
+  for (const change of [
+    'cjson.encode_number_precision(2)',
+    'cjson.encode_max_depth(1) cjson.decode_max_depth(1)',
+    'cjson.encode_sparse_array(true, 1, 1) cjson.encode_keep_buffer(false)',
+    'cjson.encode_invalid_numbers(true) cjson.decode_invalid_numbers(false)',
+    'cjson.decode_array_with_array_mt(true)',
+    'collectgarbage("setpause", 1e6) collectgarbage("setstepmul", 1)',
+    'collectgarbage("stop") cjson.encode(string.rep("x", 2^18))',
+    'redis.setresp(3) KEYS[1] = 1 ARGV[1] = 1',
+  ])
+    for (const end of ['return "changed"', 'error("changed")']) {
+      t.regex(replyText(await redis.ask('EVAL', `${change} ${end}`, 0)), /changed/);
+      t.deepEqual(await redis.ask('EVAL', observe, 0), initial, change);
+    }
+  for (const table of ['_G', 'string', 'struct', 'cmsgpack', 'math', 'getmetatable(_G)'])
+    t.regex(replyText(await redis.ask('EVAL', `${table}.x = 1`, 0)), /readonly table/);
+});
+
+test.serial("a script's seed does not determine the next script's random numbers", async (t) => {
+  const { redis } = await startTestEndpoint(t);
+  const draw = async (): Promise<unknown> => {
+    await redis.ask('EVAL', 'math.randomseed(1)', 0);
+    return redis.ask('EVAL', 'return {math.random(1e9), math.random(1e9)}', 0);
+  };
+  t.notDeepEqual(await draw(), await draw());
+});
+
+test.serial('a number outside the 64-bit range is not converted to a wrong integer', async (t) => {
+  const { redis } = await startTestEndpoint(t);
+  for (const call of ['("%d"):format(2^63)', '("%x"):format(0/0)', 'struct.pack("L", 2^64)'])
+    t.regex(replyText(await redis.ask('EVAL', `return ${call}`, 0)), /^-ERR user_script:1: number has no 64-bit/);
 });

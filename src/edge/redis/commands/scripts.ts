@@ -26,7 +26,7 @@ export const SCRIPTS: readonly Command[] = [
 
 async function evaluate(call: CommandCall): Promise<RespReply> {
   const { words, session, endpoint } = call;
-  const edit = scriptEdit(words, endpoint);
+  const edit = scriptEdit(words, endpoint, session.user);
   if (keyCount(words) === 0) return (await edit(null, endpoint.nowMs())).reply;
   const key = session.storedKey(words, FIRST_KEY);
   session.tracking?.reads(key);
@@ -35,7 +35,7 @@ async function evaluate(call: CommandCall): Promise<RespReply> {
 
 function queuedEdit({ words, session, endpoint }: CommandCall): AsyncEdit {
   session.tracking?.reads(session.storedKey(words, FIRST_KEY));
-  return scriptEdit(words, endpoint);
+  return scriptEdit(words, endpoint, session.user);
 }
 
 /** Returns no positions if the key count is invalid, which is reported when the command runs. */
@@ -45,22 +45,22 @@ function keyPositions(words: CommandArgs): number[] {
 }
 
 /** Parses EVAL or one of its variants into an edit of the script's key. */
-function scriptEdit(words: CommandArgs, endpoint: ServerContext): AsyncEdit {
+function scriptEdit(words: CommandArgs, endpoint: ServerContext, user: string | undefined): AsyncEdit {
   const count = keyCount(words);
   const given = Array.from({ length: words.count - FIRST_KEY }, (_, at) => new Uint8Array(words.bytes(FIRST_KEY + at)));
   const [keys, args] = [given.slice(0, count), given.slice(count)];
   if (keys.some((key) => !words.is(FIRST_KEY, key))) throw SEVERAL_KEYS;
   const name = words.name(0);
-  const script = name.startsWith('EVALSHA') ? cached(words, endpoint) : scriptOf(words.bytes(1));
-  endpoint.scripts.add(script);
+  const script = name.startsWith('EVALSHA') ? cached(words, endpoint, user) : scriptOf(words.bytes(1));
+  endpoint.scripts.add(user, script);
   const mode = name.endsWith('_RO') ? 'read' : 'write';
-  return (held, nowMs) => run(endpoint, { ...script, mode, keys, args, held, nowMs });
+  return (held, nowMs) => run(endpoint, { ...script, user, mode, keys, args, held, nowMs });
 }
 
 async function run({ scripts, scriptRunner }: ServerContext, job: ScriptJob): Promise<Awaited<ReturnType<AsyncEdit>>> {
   const { held } = job;
   const { reply, next, isInvalid } = await scriptRunner.run({ ...job, held: unpooled(held) });
-  if (isInvalid === true) scripts.delete(job.sha);
+  if (isInvalid === true) scripts.delete(job.user, job.sha);
   return { reply: replyOf(reply), next: next === undefined ? held : next && { value: held?.value, ...next } };
 }
 
@@ -77,36 +77,36 @@ function keyCount(words: CommandArgs): number {
   return Number(count);
 }
 
-function cached(words: CommandArgs, { scripts }: ServerContext): Script {
-  const script = scripts.get(words.text(1).toLowerCase());
+function cached(words: CommandArgs, { scripts }: ServerContext, user: string | undefined): Script {
+  const script = scripts.get(user, words.text(1).toLowerCase());
   if (script === undefined) throw NO_SCRIPT;
   return script;
 }
 
-function manage({ words, endpoint }: CommandCall): RespReply | Promise<RespReply> {
+function manage({ words, endpoint, session: { user } }: CommandCall): RespReply | Promise<RespReply> {
   const name = words.name(1);
   const rest = Array.from({ length: words.count - 2 }, (_, index) => index + 2);
   const wrongCount = new ErrorReply(`ERR wrong number of arguments for 'script|${name.toLowerCase()}' command`);
   switch (name) {
     case 'LOAD':
       if (rest.length !== 1) throw wrongCount;
-      return load(endpoint, scriptOf(words.bytes(2)));
+      return load(endpoint, user, scriptOf(words.bytes(2)));
     case 'EXISTS':
       if (rest.length === 0) throw wrongCount;
-      return rest.map((at) => Number(endpoint.scripts.get(words.text(at).toLowerCase()) !== undefined));
+      return rest.map((at) => Number(endpoint.scripts.get(user, words.text(at).toLowerCase()) !== undefined));
     case 'FLUSH':
       if (rest.length > 1 || rest.some((at) => !['SYNC', 'ASYNC'].includes(words.name(at))))
         throw new ErrorReply('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-      endpoint.scripts.clear();
+      endpoint.scripts.clear(user);
       return OK;
     default:
       throw new ErrorReply('ERR Unsupported subcommand. Use SCRIPT LOAD, EXISTS or FLUSH.');
   }
 }
 
-async function load(endpoint: ServerContext, script: Script): Promise<RespReply> {
-  const { reply } = await run(endpoint, { ...script, mode: 'check', keys: [], args: [], held: null, nowMs: 0 });
+async function load(endpoint: ServerContext, user: string | undefined, script: Script): Promise<RespReply> {
+  const { reply } = await run(endpoint, { ...script, user, mode: 'check', keys: [], args: [], held: null, nowMs: 0 });
   if (reply instanceof ErrorReply) throw reply;
-  endpoint.scripts.add(script);
+  endpoint.scripts.add(user, script);
   return script.sha;
 }

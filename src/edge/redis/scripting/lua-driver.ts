@@ -1,15 +1,20 @@
+/** Sets up the Lua runtime for users' scripts. */
+import type { LuaEngine } from 'lua-redis-wasm';
+import { LIBRARY_TABLES, LUA_LIBRARIES } from './lua-libraries.js';
+import { withWritableTables } from './lua-memory.js';
+
 /**
  * The Lua program that compiles and calls a user's script. It adds what the runtime lacks compared with Redis:
  * compilation without execution, 17 significant digits in number arguments, errors raised as tables, and a limit on
  * the nesting of replies.
  *
- * The last two entries of ARGV are the source and the mode. The result is `{'invalid', 0, message}`,
+ * The last three entries of ARGV are the source, the mode and a random seed. The result is `{'invalid', 0, message}`,
  * `{'raised', line, message}`, `{'returned', protocol, value}` or, for a reply that is nested too deeply, an error.
  */
 const SOURCE = `
+local seedRandom, format = ...
+seedRandom(tonumber(table.remove(ARGV)))
 local mode, source = table.remove(ARGV), table.remove(ARGV)
-if collectgarbage('count') > 4096 then collectgarbage() end
-collectgarbage('restart')
 local script, problem = loadstring('local redis = ...; ' .. source, '@user_script')
 if not script then return {'invalid', 0, problem} end
 if mode == 'check' then return {'returned', 2} end
@@ -19,7 +24,7 @@ local function exact(send)
   return function(...)
     local words, count = {...}, select('#', ...)
     for i = 1, count do
-      if type(words[i]) == 'number' then words[i] = string.format('%.17g', words[i]) end
+      if type(words[i]) == 'number' then words[i] = format('%.17g', words[i]) end
     end
     local reply = send(unpack(words, 1, count))
     if reply == false and protocol == 3 then return nil end
@@ -34,11 +39,13 @@ end
 
 local function locate(raised)
   if type(raised) == 'table' then raised = raised.err or 'ERR unknown error' end
-  for level = 2, 12 do
-    local line = string.match(select(2, pcall(error, '', level)), '^user_script:(%d+)')
-    if line then return {'raised', tonumber(line), tostring(raised)} end
+  local line
+  for level = 2, 16 do
+    line = string.match(select(2, pcall(error, '', level)), '^user_script:(%d+)')
+    if line then break end
   end
-  return {'raised', 1, tostring(raised)}
+  line = tonumber(line) or 1
+  return {'raised', line, (string.gsub(tostring(raised), '^library:%d+', 'user_script:' .. line))}
 end
 local function isTooDeep(value, depth)
   if type(value) ~= 'table' then return false end
@@ -57,5 +64,21 @@ redis.setresp(3)
 return {'returned', protocol, result}
 `;
 
-/** The driver has its own chunk name, so that its stack frames are not mistaken for the script's. */
-export const LUA_DRIVER = Buffer.from(`return loadstring([[${SOURCE}]], '=driver')()`);
+/** The chunks have their own names, so that their stack frames are not mistaken for the script's. */
+const SETUP = `
+local format = string.format
+local seedRandom = assert(loadstring([=[${LUA_LIBRARIES}]=], '=library'))()
+local driver = assert(loadstring([=[${SOURCE}]=], '=driver'))
+getmetatable(_G).driver = function() return driver(seedRandom, format) end
+collectgarbage()
+`;
+
+/** Installs the libraries and the driver, and returns the Lua source that calls the driver. */
+export function installDriver(engine: LuaEngine): Buffer {
+  withWritableTables(engine, [...LIBRARY_TABLES, 'getmetatable(_G)'], () => {
+    // `evalWithArgs` would make the globals read-only again.
+    const failure = engine.eval(SETUP) as { readonly err: Buffer } | null;
+    if (failure !== null) throw new Error(`the Lua setup failed: ${failure.err.toString()}`);
+  });
+  return Buffer.from('return getmetatable(_G).driver()');
+}

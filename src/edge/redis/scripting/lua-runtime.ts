@@ -1,18 +1,20 @@
 /** Runs scripts in Lua 5.1, compiled to WebAssembly. A script sees only its own key, and its writes stay in memory. */
+import { randomInt } from 'node:crypto';
 import type * as Lua from 'lua-redis-wasm';
 import { messageOf } from '../../../core/errors.js';
 import type { Protocol } from '../resp/reply.js';
-import { LUA_DRIVER } from './lua-driver.js';
+import { installDriver } from './lua-driver.js';
+import { guardStack, snapshot } from './lua-memory.js';
 import { luaValueOf, plainReplyOf, raisedError } from './lua-replies.js';
 import type { ScriptJob, ScriptOutcome } from './messages.js';
 import { ScriptKey, type EditLookup } from './script-key.js';
-import { guardStack } from './stack-guard.js';
 
 /** scripts/copy-lua.mjs copies the runtime here, so that it is not a dependency of the package. */
 const RUNTIME = new URL('lua/index.node.mjs', import.meta.url);
 const REPLY_BYTES_MAX = 4 * 1024 * 1024;
 /** The runtime's instruction budget cannot be turned off. The time limit applies long before this one. */
 const INSTRUCTIONS_MAX = 2_000_000_000;
+const SEED_MAX = 2 ** 48 - 1;
 
 const TOO_DEEP = 'nests calls, patterns or data too deeply';
 
@@ -22,7 +24,7 @@ const REDIS_PROPERTIES: Lua.RedisProps = {
   replicate_commands: { returns: true },
 };
 
-/** Loads the runtime and returns a function that runs one script. */
+/** Loads the runtime and returns a function that runs one script. Every script starts from the same Lua state. */
 export async function loadLua(editOf: EditLookup): Promise<(job: ScriptJob) => ScriptOutcome> {
   const { load } = (await import(RUNTIME.href)) as typeof Lua;
   const limits = { maxFuel: INSTRUCTIONS_MAX, maxReplyBytes: REPLY_BYTES_MAX };
@@ -31,11 +33,14 @@ export async function loadLua(editOf: EditLookup): Promise<(job: ScriptJob) => S
   const call = (words: Buffer[]): Lua.ReplyValue => luaValueOf(key.call(words));
   const engine = module.create({ redisCall: call, redisPcall: call, log: () => undefined });
   const hasOverflowed = guardStack(engine);
+  const driver = installDriver(engine);
+  const restore = snapshot(engine);
   return (job) => {
+    restore();
     key = new ScriptKey(job, editOf);
     try {
-      const args = [...job.args, job.source, Buffer.from(job.mode)];
-      const result = engine.evalWithArgs(LUA_DRIVER, [...job.keys], args);
+      const args = [...job.args, job.source, job.mode, String(randomInt(SEED_MAX))];
+      const result = engine.evalWithArgs(driver, [...job.keys], args);
       return hasOverflowed() ? fatal(TOO_DEEP) : outcomeOf(result, job, key);
     } catch (error) {
       if (hasOverflowed()) return fatal(TOO_DEEP);

@@ -3,6 +3,8 @@ import { ErrorReply, MapReply, Status, type RespReply } from '../resp/reply.js';
 import type { ExpiringValue } from '../store/read-modify-write.js';
 
 export interface ScriptJob {
+  /** The user name, or undefined for an anonymous connection. */
+  readonly user: string | undefined;
   readonly source: Uint8Array;
   readonly sha: string;
   /** `check` compiles the script without running it, and `read` refuses write commands. */

@@ -1,4 +1,7 @@
-/** The scripts that EVALSHA can run, by SHA-1. When it is full, the least recently used script is evicted. */
+/**
+ * The scripts that EVALSHA can run, by SHA-1. As in Redis, a user can run a script that another user loaded. Each user
+ * has separate entries, so that one user's SCRIPT FLUSH or many scripts do not remove the scripts of the others.
+ */
 import { createHash } from 'node:crypto';
 import { ErrorReply } from '../resp/reply.js';
 
@@ -18,32 +21,60 @@ export function scriptOf(source: Uint8Array): Script {
   return { sha: createHash('sha1').update(source).digest('hex'), source: new Uint8Array(source) };
 }
 
-export class ScriptCache {
+interface UserScripts {
   /** In order of last use. */
-  readonly #scripts = new Map<string, Script>();
+  readonly scripts: Map<string, Script>;
+  bytes: number;
+}
+
+export class ScriptCache {
+  /** By user name, which is undefined for anonymous connections. */
+  readonly #users = new Map<string | undefined, UserScripts>();
+  #count = 0;
   #bytes = 0;
 
-  get(sha: string): Script | undefined {
-    const script = this.#scripts.get(sha);
-    if (script !== undefined) this.add(script);
-    return script;
+  get(user: string | undefined, sha: string): Script | undefined {
+    for (const { scripts } of this.#users.values()) {
+      const script = scripts.get(sha);
+      if (script === undefined) continue;
+      this.add(user, script);
+      return script;
+    }
+    return undefined;
   }
 
-  add(script: Script): void {
-    this.delete(script.sha);
-    this.#scripts.set(script.sha, script);
+  add(user: string | undefined, script: Script): void {
+    this.delete(user, script.sha);
+    const own = this.#users.get(user) ?? { scripts: new Map<string, Script>(), bytes: 0 };
+    this.#users.set(user, own);
+    own.scripts.set(script.sha, script);
+    own.bytes += script.source.length;
     this.#bytes += script.source.length;
-    while (this.#scripts.size > SCRIPTS_MAX || this.#bytes > CACHE_BYTES_MAX)
-      this.delete(this.#scripts.keys().next().value!);
+    this.#count += 1;
+    while (this.#count > SCRIPTS_MAX) this.#evict(({ scripts }) => scripts.size);
+    while (this.#bytes > CACHE_BYTES_MAX) this.#evict(({ bytes }) => bytes);
   }
 
-  delete(sha: string): void {
-    this.#bytes -= this.#scripts.get(sha)?.source.length ?? 0;
-    this.#scripts.delete(sha);
+  delete(user: string | undefined, sha: string): void {
+    const own = this.#users.get(user);
+    const script = own?.scripts.get(sha);
+    if (own === undefined || script === undefined) return;
+    own.scripts.delete(sha);
+    own.bytes -= script.source.length;
+    this.#bytes -= script.source.length;
+    this.#count -= 1;
+    if (own.scripts.size === 0) this.#users.delete(user);
   }
 
-  clear(): void {
-    this.#scripts.clear();
-    this.#bytes = 0;
+  clear(user: string | undefined): void {
+    for (const sha of this.#users.get(user)?.scripts.keys() ?? []) this.delete(user, sha);
+  }
+
+  /** Evicts the least recently used script of the user with the highest usage. */
+  #evict(usage: (own: UserScripts) => number): void {
+    const [user, { scripts }] = [...this.#users].reduce((most, next) =>
+      usage(next[1]) > usage(most[1]) ? next : most,
+    );
+    this.delete(user, scripts.keys().next().value!);
   }
 }

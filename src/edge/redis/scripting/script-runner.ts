@@ -1,6 +1,7 @@
 /**
  * Runs scripts one at a time in a worker thread, so that no script can block the endpoint or the node that hosts it.
  * The worker starts on first use. It is terminated and replaced when a script exceeds the time limit or crashes it.
+ * Users are served round-robin, so that one user's backlog delays another user's next script by at most one script.
  */
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../../core/errors.js';
@@ -24,8 +25,8 @@ interface Waiting {
 }
 
 export class ScriptRunner {
-  /** The first job is running, or waits for the worker to start. */
-  readonly #queue: Waiting[] = [];
+  /** The non-empty queue of each user, in serving order. */
+  readonly #queues = new Map<string | undefined, Waiting[]>();
   #worker: Worker | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -35,7 +36,11 @@ export class ScriptRunner {
   run(job: ScriptJob): Promise<ScriptOutcome> {
     if (this.#isClosed) return Promise.reject(CLOSED);
     return new Promise((resolve, reject) => {
-      if (this.#queue.push({ job, resolve, reject }) === 1) this.#next();
+      const wasIdle = this.#queues.size === 0;
+      const queue = this.#queues.get(job.user) ?? [];
+      queue.push({ job, resolve, reject });
+      this.#queues.set(job.user, queue);
+      if (wasIdle) this.#next();
     });
   }
 
@@ -43,11 +48,17 @@ export class ScriptRunner {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.#discardWorker();
-    for (const { reject } of this.#queue.splice(0)) reject(CLOSED);
+    for (const { reject } of [...this.#queues.values()].flat()) reject(CLOSED);
+    this.#queues.clear();
+  }
+
+  /** The job that is running, or waits for the worker to start. */
+  get #first(): Waiting | undefined {
+    return this.#queues.values().next().value?.[0];
   }
 
   #next(): void {
-    const [first] = this.#queue;
+    const first = this.#first;
     if (first === undefined) return;
     try {
       if (this.#worker === undefined) return this.#start();
@@ -58,7 +69,7 @@ export class ScriptRunner {
     // The check is deferred because a result may be waiting if this thread was busy.
     this.#timer = this.clock.setTimer(TIME_LIMIT_MS, () =>
       this.clock.defer(() => {
-        if (this.#queue[0] === first) this.#fail(TOO_SLOW);
+        if (this.#first === first) this.#fail(TOO_SLOW);
       }),
     );
   }
@@ -89,8 +100,12 @@ export class ScriptRunner {
 
   #finish(settle: (waiting: Waiting) => void): void {
     this.#timer?.cancel();
-    const first = this.#queue.shift();
-    if (first !== undefined) settle(first);
+    const [served] = this.#queues;
+    if (served === undefined) return;
+    const [user, queue] = served;
+    settle(queue.shift()!);
+    this.#queues.delete(user);
+    if (queue.length > 0) this.#queues.set(user, queue);
     this.#next();
   }
 
