@@ -67,6 +67,8 @@ export const PIPE_LOST_AFTER_MS = 3 * SUSPECT_AFTER_MS;
 
 /** Maximum clock skew (D in rule 1): how far a ballot may be ahead of a replica's clock. */
 export const CLOCK_BOUND_MS = 500;
+/** Maximum ballot lag (L in rule 24): how much older than a write its ballot may be, except under PC/EC. */
+export const BALLOT_LAG_MAX_MS = 500;
 export const CLOCK_WARN_MS = 100;
 /**
  * Operations remembered per key for deduplication (K in rule 13). The minimum of 16 overflows when three coordinators

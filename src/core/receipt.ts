@@ -124,6 +124,11 @@ export class ReceiptShapes {
     return servesWithoutMajority(this.policy);
   }
 
+  /** Whether ballots must follow the times of writes: always, except under PC/EC after its barrier (rule 24). */
+  get ordersByTime(): boolean {
+    return this.policy !== 'PC/EC' || !this.mayClaim;
+  }
+
   of(homeReplicas: readonly string[], facts: ReceiptFacts): ReceiptShape {
     let shapes = this.#shapes.get(homeReplicas);
     if (shapes === undefined) {

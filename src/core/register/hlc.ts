@@ -75,6 +75,11 @@ export class BallotGenerator {
     return { time, node: this.#node, incarnation: this.#incarnation, sub: 0 };
   }
 
+  /** Returns an unused ballot with a past time (rule 24b). That time may have been used, so the incarnation is new. */
+  backdated(time: Micros): Ballot {
+    return { time, node: this.#node, incarnation: this.newIncarnation(), sub: 0 };
+  }
+
   /** Returns the first time at or after `from` that this process has not used in a ballot for the key. */
   #notMinted(key: string, from: Micros): Micros {
     const ahead = this.#ahead.get(key) ?? [];

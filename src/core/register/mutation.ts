@@ -30,6 +30,11 @@ export type Outcome =
 /** The outcome of an operation that was applied or whose condition failed. */
 export type Decided = Extract<Outcome, { readonly kind: 'applied' | 'mismatch' }>;
 
+/** Whether the operation stored or deleted a value in this round. */
+export function writesValue(outcome: Outcome): boolean {
+  return outcome.kind === 'applied' && !outcome.replayed && outcome.superseded !== true;
+}
+
 export interface ApplyContext {
   /** The ballot the new state will be proposed under. */
   readonly ballot: Ballot;

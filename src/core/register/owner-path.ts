@@ -51,6 +51,8 @@ export interface OwnerTerms {
   readonly above?: Ballot | undefined;
   /** The ballot of an earlier owner write that awaits a majority. The new write must build on it (rule 6f). */
   readonly uncommitted?: Ballot | undefined;
+  /** Whether a new value needs a recent ballot (rule 24a). */
+  readonly ordersByTime?: boolean;
 }
 
 /** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */

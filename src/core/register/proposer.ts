@@ -16,7 +16,7 @@ import {
 } from './ballot.js';
 import { adopt } from './adopt-state.js';
 import { countBits, majority } from '../level.js';
-import { applyOperations, type Outcome } from './mutation.js';
+import { applyOperations, writesValue, type Outcome } from './mutation.js';
 import type { Promised, ReplyOrSilence } from './peer-message.js';
 import { highest, type Nack, type ReplicaRecord } from './register.js';
 import type { ProposerFailure, ProposerOptions, Step } from './proposer-step.js';
@@ -52,6 +52,7 @@ export class Proposer {
   #sent: readonly boolean[];
   #rounds = 0;
   #isBlocked = false;
+  #isBackdated = false;
   #failure: ProposerFailure | undefined;
 
   constructor(options: ProposerOptions) {
@@ -135,8 +136,17 @@ export class Proposer {
     this.#seen.see(highest(record), now);
   }
 
-  /** Starts a prepare round (rule 7a). `ballot` must be new, and exceed {@link above} and every operation's time. */
-  prepare(ballot: Ballot): Step {
+  /** Whether an operation writes a value when applied to the last adopted state. */
+  get writesValue(): boolean {
+    return this.#outcomes.some(writesValue);
+  }
+
+  /**
+   * Starts a prepare round (rule 7a). `ballot` must be new, and exceed {@link above} and every operation's time. A
+   * backdated ballot may precede the operations, but the round asks for a retry if one of them writes (rule 24b).
+   */
+  prepare(ballot: Ballot, isBackdated = false): Step {
+    this.#isBackdated = isBackdated;
     this.#above = this.above;
     this.#begin('preparing', ballot);
     this.#promises = [];
@@ -219,6 +229,7 @@ export class Proposer {
     const { accepted, base } = adopt(promises, seed);
     this.#base = accepted;
     this.#apply(base, this.#ballot, this.#nextOwner(), now);
+    if (this.#isBackdated && this.writesValue) return this.#retry(this.#unreachable);
     const agreed = promises.every((promise) => sameBallot(promise.accepted, accepted));
     // If a last-writer-wins write was skipped as outdated, still run the accept round: a replica may hold that write
     // under a higher ballot than the current value's.

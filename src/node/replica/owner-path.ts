@@ -14,6 +14,7 @@ import {
 } from '../../core/register/owner-path.js';
 import type { Operation } from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
+import { isRecentBallot } from '../../core/register/write-order.js';
 import type { FollowCodec, Follows, PackedFollows } from '../../ports/codecs.js';
 import type { FrameReplay, StoreChange } from '../../ports/store.js';
 import type { CachedRecord } from '../records/record-table.js';
@@ -52,6 +53,8 @@ export class OwnerPath {
     const followed = follow(entry.record, terms.operation, context);
     if (followed === undefined) return undefined;
     const { record, outcome } = followed;
+    const needsRecentBallot = terms.ordersByTime === true && outcome.kind === 'applied';
+    if (needsRecentBallot && !isRecentBallot(parent, terms.operation, context.now)) return undefined;
     return { record, outcome, parent, change: this.#replace(key, entry.record, record, this.parts.self.node) };
   }
 

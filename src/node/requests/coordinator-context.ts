@@ -3,6 +3,7 @@ import type { Ballot, Micros, ProcessId } from '../../core/register/ballot.js';
 import type { BallotGenerator } from '../../core/register/hlc.js';
 import type { AcceptMessage, PeerMessage } from '../../core/register/peer-message.js';
 import { precedentOf } from '../../core/register/register.js';
+import { isReserved } from '../../core/idempotency-record.js';
 import { countBits, majority } from '../../core/level.js';
 import type { ReceiptShapes } from '../../core/receipt.js';
 import type { MutateRequest } from '../../core/request.js';
@@ -91,6 +92,11 @@ export function unreachableOf({ links, self }: CoordinatorContext, homes: readon
   let mask = 0;
   for (let i = 0; i < homes.length; i += 1) if (homes[i] !== self.node && !links.reachable(homes[i]!)) mask |= 1 << i;
   return mask;
+}
+
+/** Whether docs/protocol.md rule 24 applies to the key. Reserved keys are written only by consensus. */
+export function isOrderedByTime({ shapes }: CoordinatorContext, key: string): boolean {
+  return shapes.ordersByTime && !isReserved(key);
 }
 
 export function reachesMajority(context: CoordinatorContext, homes: readonly string[]): boolean {

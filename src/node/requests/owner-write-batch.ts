@@ -18,7 +18,7 @@ import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
 import { bitOf, RequestBatch, type Row } from './request-batch.js';
 import { catchUp } from './slow-path.js';
-import { repairAccept, type CoordinatorContext } from './coordinator-context.js';
+import { isOrderedByTime, repairAccept, type CoordinatorContext } from './coordinator-context.js';
 import type { UncommittedWrite } from './uncommitted-writes.js';
 
 interface OwnerRow extends Row<MutateRequest>, UncommittedWrite {
@@ -46,7 +46,8 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const { replica, self, timed, uncommitted } = this.context;
     const { key, homes, level, startedMs, request } = pending;
     const { operation, above, name } = request;
-    const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key) };
+    const ordersByTime = isOrderedByTime(this.context, key);
+    const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return false;
     this.timed ??= timed({ homes, required: requiredReplicas(level, homes.length), startedMs });

@@ -16,15 +16,16 @@ import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { majority } from '../../core/level.js';
 import type { Operation } from '../../core/register/operation.js';
 import type { PeerMessage, PrepareMessage } from '../../core/register/peer-message.js';
-import { precedentOf, type Precedent } from '../../core/register/register.js';
+import { precedentOf, type Precedent, type ReplicaRecord } from '../../core/register/register.js';
 import { Proposer } from '../../core/register/proposer.js';
 import type { ProposerOptions, Step } from '../../core/register/proposer-step.js';
+import { BackdatedTimes, expectsWrite } from '../../core/register/write-order.js';
 import type { Timer } from '../../ports/clock.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { QueuedCall } from './key-queue.js';
 import { MajorityPrepare } from './majority-prepare.js';
 import type { SampledWrite } from './sampled-write.js';
-import { sendToReplicas, type Ticking, type CoordinatorContext } from './coordinator-context.js';
+import { isOrderedByTime, sendToReplicas, type Ticking, type CoordinatorContext } from './coordinator-context.js';
 
 type Proposed = 'mayHaveApplied' | 'waitForAll' | 'seed' | 'mustHear' | 'promises';
 
@@ -56,6 +57,8 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #quorum: readonly string[];
   /** Set while a prepare that went to a majority only awaits its replies. */
   #majorityPrepare: MajorityPrepare | undefined;
+  /** Set if the round is expected to write no value, and must not make the current value look newer (rule 24b). */
+  #backdated: BackdatedTimes | undefined;
   /** Measures replica latencies for the statistics. Null if this write was not selected for sampling. */
   #timed: SampledWrite | null | undefined;
 
@@ -95,6 +98,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     replica.newest(key, (record) => {
       if (proposer.isFinished) return;
       proposer.observe(record, links.now());
+      if (this.#shouldBackdate(record)) this.#backdated = new BackdatedTimes(record, this.#operations, seed);
       if (record.state === null && this.#needsMajorityOnly) this.#quorum = this.#context.prepareQuorums.of(replicas);
       this.#prepare();
     });
@@ -131,6 +135,15 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     const { key, homes, waitForAll } = this.#plan;
     if (this.#operations.length === 0 || waitForAll) return false;
     return homes[0] === this.#context.self.node || isIdempotencyRecordKey(key);
+  }
+
+  #shouldBackdate(record: ReplicaRecord): boolean {
+    const { key, homes, promises } = this.#plan;
+    // A round that prepares at every replica cannot miss a later write.
+    if (!isOrderedByTime(this.#context, key) || promises === homes.length) return false;
+    const now = this.#context.links.now();
+    const lifetime = OPERATION_LIFETIME_MS * 1_000;
+    return !expectsWrite(record, this.#operations, { now, windowSize: OP_WINDOW_SIZE, lifetime });
   }
 
   #end(proposer: Proposer | undefined): void {
@@ -217,6 +230,9 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
       return;
     }
     this.#wasSkewed = skew !== undefined;
+    const past = this.#backdated?.next(above.time, clock.physicalMicros());
+    if (past !== undefined && !this.proposer.writesValue)
+      return this.#perform(this.proposer.prepare(mint.backdated(past), true));
     const ballot = mint.mint(this.#plan.key, clock.physicalMicros(), Math.max(above.time, opTime));
     this.#perform(this.proposer.prepare(ballot));
   }

@@ -37,6 +37,7 @@ import { RangeChecker } from './range-checker.js';
 import { checkReceipt, type Disks } from './receipt-checker.js';
 import { Violation } from './violation.js';
 import { formatBallot } from './transcript.js';
+import { WriteOrderChecker } from './write-order-checker.js';
 
 const NOTHING: Durable = { floor: NO_BALLOT, synced: () => undefined, notes: () => [], hintsSoFar: [] };
 const FORGOTTEN = emptyRecord(NO_BALLOT);
@@ -49,6 +50,7 @@ export class InvariantChecker implements Observer {
   #homes = NO_PLACEMENT;
   #disks: Disks = { nodes: [], of: this.#diskOf, forgetful: new Set(), holds: () => false };
   readonly #epochs = new EpochChecker();
+  readonly #writeOrder = new WriteOrderChecker();
   readonly ranges = new RangeChecker((node, key) => this.#highestDurable(node, key));
   readonly lineage = new Lineage();
   /** Nodes that lost their disk and have not yet rejoined as voting replicas. */
@@ -145,6 +147,7 @@ export class InvariantChecker implements Observer {
   }
 
   stood(node: string, stand: PolicyState): void {
+    this.#writeOrder.policyStored(stand);
     this.#epochs.stood(node, stand, this.#diskOf);
   }
 
@@ -193,6 +196,7 @@ export class InvariantChecker implements Observer {
       for (const one of homes.includes(node) ? [node] : homes)
         this.lineage.attempted(one, request.key, request.operation.id);
     }
+    if (request.kind === 'mutate' && reply.kind === 'mutated') this.#writeOrder.acknowledged(request, reply);
     checkReceipt(node, request.key, reply, this.#disks, this.#homes);
   }
 

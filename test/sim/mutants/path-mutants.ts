@@ -7,6 +7,24 @@ const CONDITION = 'if (this.#state !== base || !agreed || supersedes || this.#op
 
 export const PATH_MUTANTS: readonly Mutant[] = [
   {
+    name: 'write order: an owner write under an old ballot',
+    file: 'node/replica/owner-path',
+    find: 'terms.ordersByTime === true',
+    by: 'false',
+  },
+  {
+    name: 'write order: an old value under a current ballot',
+    file: 'node/requests/slow-path',
+    find: 'if (this.#shouldBackdate(record))',
+    by: 'if (false)',
+  },
+  {
+    name: 'write order: a new value under a backdated ballot',
+    file: 'core/register/proposer',
+    find: 'this.#isBackdated && this.writesValue',
+    by: 'false',
+  },
+  {
     name: 'an exception counted as applied',
     file: 'node/requests/request-batch',
     find: 'excepted?.has(index) === true',

@@ -1,0 +1,33 @@
+/**
+ * Checks that an acknowledged write outranks every last-writer-wins write that is older by more than the allowed lag
+ * (docs/protocol.md invariant 13). The ballot of such a write is its timestamp, so a run need not contain one.
+ */
+import type { PolicyState } from '../../../src/core/policy.js';
+import type { MutateReply, MutateRequest } from '../../../src/core/request.js';
+import { formatBallot } from './transcript.js';
+import { Violation } from './violation.js';
+
+/** L in docs/protocol.md. Not imported, so that the check fails if the code allows more. */
+const LAG_MAX_MS = 500;
+
+export class WriteOrderChecker {
+  #hasPolicyChanged = false;
+
+  policyStored({ epoch }: PolicyState): void {
+    this.#hasPolicyChanged ||= epoch > 0;
+  }
+
+  acknowledged({ key, operation, name }: MutateRequest, { accepted, receipt }: MutateReply): void {
+    // After a policy change, the receipt does not show the policy under which the write was applied.
+    if (receipt.policy === 'PC/EC' || this.#hasPolicyChanged) return;
+    // A retry with an idempotency key has a newer operation id than the write that it replays.
+    if (name !== null && receipt.replayed) return;
+    const lagMs = (operation.id.time - accepted.time) / 1_000;
+    if (lagMs <= LAG_MAX_MS) return;
+    throw new Violation(
+      'the last writer wins',
+      `${key}: write ${formatBallot(operation.id)} has ballot ${formatBallot(accepted)}, ` +
+        `so a write made ${Math.floor(lagMs)} ms earlier would replace it`,
+    );
+  }
+}
