@@ -196,7 +196,7 @@ export class InvariantChecker implements Observer {
       for (const one of homes.includes(node) ? [node] : homes)
         this.lineage.attempted(one, request.key, request.operation.id);
     }
-    if (request.kind === 'mutate' && reply.kind === 'mutated') this.#writeOrder.acknowledged(request, reply);
+    this.#writeOrder.answered(request, reply);
     checkReceipt(node, request.key, reply, this.#disks, this.#homes);
   }
 

@@ -3,7 +3,7 @@
  * (docs/protocol.md invariant 13). The ballot of such a write is its timestamp, so a run need not contain one.
  */
 import type { PolicyState } from '../../../src/core/policy.js';
-import type { MutateReply, MutateRequest } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/request.js';
 import { formatBallot } from './transcript.js';
 import { Violation } from './violation.js';
 
@@ -17,7 +17,10 @@ export class WriteOrderChecker {
     this.#hasPolicyChanged ||= epoch > 0;
   }
 
-  acknowledged({ key, operation, name }: MutateRequest, { accepted, receipt }: MutateReply): void {
+  answered(request: Request, reply: Reply): void {
+    if (request.kind !== 'mutate' || reply.kind !== 'mutated') return;
+    const { key, operation, name } = request;
+    const { accepted, receipt } = reply;
     // After a policy change, the receipt does not show the policy under which the write was applied.
     if (receipt.policy === 'PC/EC' || this.#hasPolicyChanged) return;
     // A retry with an idempotency key has a newer operation id than the write that it replays.
