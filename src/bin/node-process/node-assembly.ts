@@ -20,7 +20,6 @@ import { systemClock } from '../../adapters/system/system-clock.js';
 import { cacheBytesHere, memoryScale } from '../../adapters/system/machine-memory.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import type { Ballot, ProcessId } from '../../core/register/ballot.js';
-import { isLoopback } from '../../core/insecure-bind.js';
 import { COUNTERFACTUAL_SHARE } from '../../core/defaults.js';
 import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/status/node-metrics.js';
 import { tokenIn } from '../../edge/http-authorization.js';
@@ -32,6 +31,7 @@ import type { UserRegistry } from '../../node/users/user-registry.js';
 import { Node } from '../../node/node.js';
 import { InProcessTransport } from '../../node/in-process-transport.js';
 import { ChangeLog } from '../../node/watch/change-log.js';
+import { isNodeExposed } from './exposure.js';
 import { loadUsers } from './node-users.js';
 import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 import type { Kv } from '../../ports/kv.js';
@@ -282,8 +282,7 @@ export class NodeAssembly {
 
   #users(node: Node, changed: () => void): Promise<UserRegistry> {
     const { self, topology, folder, secret, log } = this.#options;
-    const { listen, address } = nodeNamed(topology, self.node);
-    const isExposed = topology.insecure !== true && !isLoopback(listen ?? hostOf(address));
+    const isExposed = isNodeExposed(topology, self.node);
     const mint = (key: string): Ballot => node.mint(key);
     return loadUsers(folder, secret, { own: node.own, mint, isExposed, changed, clock: this.#platform.clock, log });
   }

@@ -156,14 +156,18 @@ async function checkSecureBind({ id, address, http, redis = http, listen }: Node
 }
 
 /** Returns a warning for each server that other machines can reach without TLS. */
-function exposed({ address, http, listen }: NodeTopology, isSecured: boolean): string[] {
+function exposed({ address, http, redis, listen }: NodeTopology, isSecured: boolean): string[] {
   const grpc = isSecured
     ? undefined
     : exposureWarning('gRPC', listen ?? hostOf(address), 'read, change and administer everything');
   const status = isSecured
     ? undefined
     : exposureWarning('HTTP', listen ?? hostOf(http), "read the node's status and metrics");
-  return [grpc, status].filter((one) => one !== undefined);
+  const endpoint =
+    isSecured || redis === undefined
+      ? undefined
+      : exposureWarning('The Redis endpoint', listen ?? hostOf(redis), 'read and change every key');
+  return [grpc, status, endpoint].filter((one) => one !== undefined);
 }
 
 async function findNode({ configFile, id }: RunNodeOptions): Promise<{ cluster: ClusterFile; node: NodeTopology }> {
