@@ -2,6 +2,7 @@
 import type { Client } from '../../client/client.js';
 import type { Page, PageOptions } from '../../client/scan/scan-options.js';
 import type { GatewayResponse, GatewayRequest } from './exchange.js';
+import { forwardedPrefix } from './forwarded-prefix.js';
 import { JSON_TYPE } from '../http-server.js';
 import { JsonSizeBudget, toJson } from '../../core/json-value.js';
 import { checkNames, flagOf, levelOf, numberOf } from './kv-query.js';
@@ -33,7 +34,8 @@ export async function listUnder(
   const { items, pagination } = await client.page(options);
   const headers: Record<string, string> = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
   const next = nextOf(query, pagination);
-  if (next !== undefined) headers['link'] = `<${path}?${next.toString()}>; rel="next"`;
+  if (next !== undefined)
+    headers['link'] = `<${forwardedPrefix(exchange.headers)}${path}?${next.toString()}>; rel="next"`;
   const room = new JsonSizeBudget();
   const shown = items.map(({ key, value, version }) => ({ key, value: toJson(value, room), version }));
   return { status: 200, headers, body: `${JSON.stringify({ items: shown, pagination })}\n` };

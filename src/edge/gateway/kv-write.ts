@@ -6,6 +6,7 @@ import type { MutateResult } from '../../client/results.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import { writeIf, type WriteDeps } from './conditional-write.js';
 import type { GatewayResponse, GatewayRequest } from './exchange.js';
+import { forwardedPrefix } from './forwarded-prefix.js';
 import { JSON_TYPE } from '../http-server.js';
 import { checkNames, levelOf, numberOf } from './kv-query.js';
 import { failedHeader, preconditionFailed, preconditionsOf } from './preconditions.js';
@@ -70,16 +71,21 @@ export async function postUnder(
   const value = valueOf(await exchange.body(), exchange.headers['content-type']);
   try {
     const answer = written(201, await client.create(key, value, options));
-    return { ...answer, headers: { ...answer.headers, location: locationOf(key) } };
+    return { ...answer, headers: { ...answer.headers, location: locationOf(key, exchange) } };
   } catch (error) {
     if (!(error instanceof FulcrumError) || error.code !== 'CONDITION_FAILED') throw error;
     const detail = `${JSON.stringify(key)} already exists: a request with the same Idempotency-Key created it more than 24 hours ago. Nothing was changed. Use a new Idempotency-Key.`;
-    return problem(409, detail, { code: error.code, definite: error.definite }, { location: locationOf(key) });
+    return problem(
+      409,
+      detail,
+      { code: error.code, definite: error.definite },
+      { location: locationOf(key, exchange) },
+    );
   }
 }
 
-function locationOf(key: string): string {
-  return `/kv/${key.split('/').map(encodeURIComponent).join('/')}`;
+function locationOf(key: string, { headers }: GatewayRequest): string {
+  return `${forwardedPrefix(headers)}/kv/${key.split('/').map(encodeURIComponent).join('/')}`;
 }
 
 function written(status: 200 | 201, { key, version, existed, receipt }: MutateResult): GatewayResponse {

@@ -43,7 +43,7 @@ export function cachePage(report: CacheReport, freshness: Freshness, cache: Pick
   return `<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Fulcrum edge cache</title>
 <meta http-equiv="refresh" content="${REFRESH_SECONDS}"><meta name="viewport" content="width=device-width">
 <style>${STYLE}</style></head><body><h1>Edge cache</h1>
-<p>${escaped(freshness.cacheControl)}. Raw data: <a href="/cache">/cache</a>, <a href="/metrics">/metrics</a>.</p>
+<p>${escaped(freshness.cacheControl)}. Raw data: <a href="cache">/cache</a>, <a href="metrics">/metrics</a>.</p>
 <dl>${figures.map(([name, value]) => `<div><dt>${name}</dt><dd>${value}</dd></div>`).join('')}</dl>
 <h2>The last five minutes</h2>${timeline(report.timeline)}
 <h2>Reads by outcome</h2>${outcomes(report.lookups)}
