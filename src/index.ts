@@ -11,7 +11,7 @@ import { systemClock } from './adapters/system/system-clock.js';
 import { systemRandom } from './adapters/system/system-random.js';
 import { warnOnce } from './adapters/system/process-warnings.js';
 import { hmacCursorSeal } from './adapters/system/cursor-signing.js';
-import { MsgpackValueCodec } from './adapters/wire/value-codec.js';
+import { MsgpackValueCodec, VALUE_CODEC, type CodecOption } from './adapters/wire/value-codec.js';
 import { Admin } from './client/admin.js';
 import { captureOptions, snapshot } from './client/calls/copy-arguments.js';
 import { Client, type ClientDeps } from './client/client.js';
@@ -158,19 +158,18 @@ const SYSTEM_DEPS = { clock: systemClock, random: systemRandom };
  * await client.close();
  */
 export async function connect(options: ConnectOptions | string = {}): Promise<Client> {
-  const asked: ConnectOptions = typeof options === 'string' ? parseTarget(options) : options;
-  checkOptions('connect', asked, CONNECT);
+  const asked: ConnectOptions & CodecOption = typeof options === 'string' ? parseTarget(options) : options;
+  checkOptions<ConnectOptions>('connect', asked, CONNECT);
   const { waitForReadyMs = 0, ...rest } = withoutUndefined(snapshot(asked));
   await waitForReady(() => openClient({ ...rest, onCall: undefined }), waitForReadyMs, systemClock);
-  return openClient(rest);
+  return openClient(rest, asked[VALUE_CODEC]);
 }
 
-async function openClient(asked: ConnectOptions): Promise<Client> {
+async function openClient(asked: ConnectOptions, codec = new MsgpackValueCodec()): Promise<Client> {
   const url = urlOf(asked);
   const backend = url?.startsWith(KEYSPACE_SCHEME) ? await cassandraBackend(url, asked) : await fulcrumBackend(asked);
   const { nodes, attemptTimeoutMs, transport, changes } = backend;
   const settings = settingsOf({ attemptTimeoutMs, ...asked }, nodes);
-  const codec = new MsgpackValueCodec();
   return Client.open(settings, { ...SYSTEM_DEPS, codec, seal: hmacCursorSeal, transport, changes, warn: warnOnce });
 }
 

@@ -117,7 +117,7 @@ function toReceipt(shape: ReceiptShape, version: string | undefined, serverMicro
 function unreadable(key: string, cause: unknown): FulcrumError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   const message =
-    `the value of ${JSON.stringify(key)} was read but is not valid MessagePack: ${reason}. ` +
+    `the value of ${JSON.stringify(key)} was read but cannot be decoded as MessagePack: ${reason}. ` +
     'The stored bytes are unchanged; put the key again, or read it with the client that wrote it';
   return invalidArgument(message, cause);
 }

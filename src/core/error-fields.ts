@@ -1,3 +1,5 @@
+import { avoidSparseArray, compactObject } from './decode-budget.js';
+
 /** The fields of a stored Error other than its name, message and cause. */
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -11,13 +13,14 @@ export function errorFieldNames(error: Error): string[] {
 }
 
 export function errorFields(error: Error): Fields {
-  return Object.fromEntries(errorFieldNames(error).map((name) => [name, Reflect.get(error, name)]));
+  return compactObject(errorFieldNames(error), (name): unknown => Reflect.get(error, name));
 }
 
 /** Adds the fields to a decoded error and returns it. Also restores the prototype of an AggregateError. */
 export function withErrorFields(error: Error, fields: Fields): Error {
   const isAggregate = (fields['name'] ?? error.name) === 'AggregateError';
   if (isAggregate) Object.setPrototypeOf(error, AggregateError.prototype);
+  avoidSparseArray(error, Object.keys(fields));
   for (const [name, value] of Object.entries(fields)) {
     const enumerable = !STANDARD.has(name) && !(isAggregate && name === 'errors');
     Object.defineProperty(error, name, { value, enumerable, writable: true, configurable: true });

@@ -10,6 +10,7 @@
 /* oxlint-disable no-restricted-globals -- Dates are data here; this file never reads the clock. */
 import { parseDate } from './date-text.js';
 import { type FulcrumError, invalidArgument } from './errors.js';
+import { compactObject, type DecodeBudget } from './decode-budget.js';
 import { errorFields, withErrorFields } from './error-fields.js';
 import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from './defaults.js';
 
@@ -56,7 +57,7 @@ export class JsonSizeBudget {
 
 /** Converts a value to tagged JSON. Throws INVALID_ARGUMENT if it is too large or too deeply nested. */
 export function toJson(value: unknown, room = new JsonSizeBudget(), depth = 1): Json {
-  room.take(typeof value === 'string' ? value.length + 3 : 3);
+  room.take(typeof value === 'string' ? escapedLength(value) + 3 : 3);
   switch (typeof value) {
     case 'undefined':
       return { $undefined: true };
@@ -71,11 +72,20 @@ export function toJson(value: unknown, room = new JsonSizeBudget(), depth = 1): 
     case 'string':
       return value;
     case 'object':
+      if (value === null) return null;
       if (depth > NESTING_MAX) throw refusal(`is nested more than ${NESTING_MAX} deep`);
-      return value === null ? null : objectToJson(value, room, depth + 1);
+      return objectToJson(value, room, depth + 1);
     default:
       throw refusal(`is a ${typeof value}`);
   }
+}
+
+// oxlint-disable-next-line no-control-regex -- JSON escapes control characters.
+const ESCAPED = /["\\\u0000-\u001f]/;
+
+/** Returns the length of a string in JSON, where one character can take six. */
+function escapedLength(text: string): number {
+  return ESCAPED.test(text) ? JSON.stringify(text).length - 2 : text.length;
 }
 
 function objectToJson(value: object, room: JsonSizeBudget, depth: number): Json {
@@ -85,12 +95,10 @@ function objectToJson(value: object, room: JsonSizeBudget, depth: number): Json 
   if (value instanceof Set) return { $set: [...value].map(convert) };
   const marked = builtInToJson(value, convert);
   if (marked !== undefined) return marked;
-  const plain = Object.fromEntries(
-    Object.entries(value).map(([name, item]) => {
-      room.take(name.length + 4);
-      return [name, convert(item)];
-    }),
-  );
+  const plain = compactObject(Object.keys(value), (name) => {
+    room.take(escapedLength(name) + 4);
+    return convert(Reflect.get(value, name));
+  });
   return markOf(plain) === undefined ? plain : { $object: plain };
 }
 
@@ -111,25 +119,28 @@ function base64({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
   return Buffer.from(buffer, byteOffset, byteLength).toString('base64');
 }
 
-/** Converts tagged JSON to a value. Throws INVALID_ARGUMENT for a malformed tag or a value beyond the limits. */
-export function fromJson(json: Json, depth = 1): unknown {
+/**
+ * Converts tagged JSON to a value. Throws INVALID_ARGUMENT for a malformed tag or a value beyond the limits. A server
+ * must pass a budget.
+ */
+export function fromJson(json: Json, depth = 1, budget?: DecodeBudget): unknown {
   if (json === null || typeof json !== 'object') return json;
   if (depth > NESTING_MAX) throw invalidArgument(`a value may be nested at most ${NESTING_MAX} deep`);
-  const convert = (item: Json): unknown => fromJson(item, depth + 1);
+  const convert = (item: Json): unknown => fromJson(item, depth + 1, budget);
   if (Array.isArray(json)) return (json as readonly Json[]).map(convert);
   const object = json as Fields;
   const mark = markOf(object);
-  return mark === undefined ? fieldsOf(object, convert) : markedValue(mark, object[mark]!, convert);
+  return mark === undefined ? fieldsOf(object, convert) : markedValue(mark, object[mark]!, convert, budget);
 }
 
 type Fields = { readonly [key: string]: Json };
 type Convert = (item: Json) => unknown;
 
 function fieldsOf(fields: Fields, convert: Convert): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(fields).map(([name, item]) => [name, convert(item)]));
+  return compactObject(Object.keys(fields), (name) => convert(fields[name]!));
 }
 
-function markedValue(mark: Mark, content: Json, convert: Convert): unknown {
+function markedValue(mark: Mark, content: Json, convert: Convert, budget: DecodeBudget | undefined): unknown {
   switch (mark) {
     case '$bytes':
       return bytesOf(mark, content);
@@ -141,14 +152,18 @@ function markedValue(mark: Mark, content: Json, convert: Convert): unknown {
       return numberOf(textOf(mark, content));
     case '$undefined':
       return undefined;
-    case '$map':
-      return new Map(listOf(mark, content).map((pair) => pairOf(mark, pair, convert)));
-    case '$set':
-      return new Set(listOf(mark, content).map(convert));
+    case '$map': {
+      const entries = listOf(mark, content).map((pair) => pairOf(mark, pair, convert));
+      return budget?.map(entries) ?? new Map(entries);
+    }
+    case '$set': {
+      const items = listOf(mark, content).map(convert);
+      return budget?.set(items) ?? new Set(items);
+    }
     case '$buffer':
       return bufferOf(listOf(mark, content));
     case '$regexp':
-      return regexpOf(listOf(mark, content));
+      return regexpOf(listOf(mark, content), budget);
     case '$error':
       return errorOf(listOf(mark, content), convert);
     case '$object':
@@ -215,7 +230,8 @@ function bufferOf([name, content]: readonly Json[]): ArrayBuffer | ArrayBufferVi
   return wellFormed('$buffer', `a whole number of ${Kind.name} elements`, () => new Kind(buffer));
 }
 
-function regexpOf([source, flags]: readonly Json[]): RegExp {
+function regexpOf([source, flags]: readonly Json[], budget: DecodeBudget | undefined): RegExp {
+  if (typeof source === 'string' && typeof flags === 'string') budget?.chargePattern(source, flags);
   return wellFormed(
     '$regexp',
     '[source, flags]',

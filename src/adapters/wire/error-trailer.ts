@@ -33,12 +33,14 @@ export function hasErrorTrailer(bytes: Uint8Array): boolean {
   return bytes[0] === FIXEXT_4 && bytes[1] === STRING_BUNDLE && MARKER.equals(bytes.subarray(-MARKER.length));
 }
 
-export function unpackWithErrorTrailer(packr: Packr, bytes: Uint8Array): unknown {
-  const [value, table] = packr.unpackMultiple(bytes.subarray(HEADER_BYTES, -MARKER.length)) as unknown[];
+/** `unpackPair` decodes two consecutive values. */
+export function unpackWithErrorTrailer(bytes: Uint8Array, unpackPair: (body: Uint8Array) => unknown[]): unknown {
+  const [value, table] = unpackPair(bytes.subarray(HEADER_BYTES, -MARKER.length));
   let index = 0;
   forEachError(value, (error) => {
     const fields: unknown = Array.isArray(table) ? table[index++] : undefined;
-    if (typeof fields !== 'object' || fields === null) throw new TypeError('the fields of an error are missing');
+    if (typeof fields !== 'object' || fields === null || Symbol.iterator in fields || fields instanceof Error)
+      throw new TypeError('the fields of an error are missing');
     withErrorFields(error, fields as Fields);
     return fields as Fields;
   });

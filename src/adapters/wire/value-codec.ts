@@ -7,6 +7,15 @@ import { keepingByteOrderMarks, mayLoseByteOrderMark } from './byte-order-mark.j
 import { hasErrorTrailer, packWithErrorTrailer, unpackWithErrorTrailer } from './error-trailer.js';
 import { ValueNormalizer } from './value-normalizer.js';
 
+const SMALL_VALUE_BYTES = 1_024;
+
+/** The key of an internal `connect` option that replaces the codec. */
+export const VALUE_CODEC = Symbol('value codec');
+
+export interface CodecOption {
+  readonly [VALUE_CODEC]?: MsgpackValueCodec;
+}
+
 /** Stores bytes unchanged and every other value as MessagePack with msgpackr's extensions (docs/values.md). */
 export class MsgpackValueCodec implements ValueCodec {
   readonly #packr = new Packr({
@@ -44,7 +53,15 @@ export class MsgpackValueCodec implements ValueCodec {
   }
 
   #unpack(bytes: Uint8Array): unknown {
-    return hasErrorTrailer(bytes) ? unpackWithErrorTrailer(this.#packr, bytes) : this.#packr.unpack(bytes);
+    if (hasErrorTrailer(bytes)) return unpackWithErrorTrailer(bytes, (body) => this.#packr.unpackMultiple(body));
+    if (bytes.length <= SMALL_VALUE_BYTES) return this.#packr.unpack(bytes);
+    // If bytes are left over, `unpack` converts the whole value to JSON for its error message, which can take gigabytes.
+    let value: unknown;
+    this.#packr.unpackMultiple(bytes, (first: unknown, _start, end) => {
+      if (end !== bytes.length) throw new TypeError('extra bytes follow the value');
+      value = first;
+    });
+    return value;
   }
 }
 

@@ -11,7 +11,8 @@ import { isLoopback } from '../../core/insecure-bind.js';
 import { parseOrigin } from '../../edge/gateway/cors.js';
 import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
 import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';
-import { connect, type Client } from '../../index.js';
+import type { Client } from '../../index.js';
+import { connectForServer } from '../server-client.js';
 import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
@@ -126,7 +127,8 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
       maxEntries: cacheSize * ENTRIES_PER_MEBIBYTE,
     },
   };
-  const connectAs = (token: string | undefined): Promise<Client> => connect({ ...located, ...settings, token });
+  const connectAs = (token: string | undefined): Promise<Client> =>
+    connectForServer({ ...located, ...settings, token });
   const nobody = await connectAnonymously(connectAs);
   const tls = await servedTls(options);
   const client = nobody ?? (await connectAs(located.token));

@@ -4,7 +4,8 @@ import { createLogger } from '../../adapters/system/logger.js';
 import { REDIS_PORT } from '../../core/defaults.js';
 import { formatAddress } from '../../core/cluster-file/address.js';
 import { isLoopback } from '../../core/insecure-bind.js';
-import { connect, type Client } from '../../index.js';
+import type { Client } from '../../index.js';
+import { connectForServer } from '../server-client.js';
 import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
@@ -63,7 +64,7 @@ async function redis(options: RedisOptions, output: Output): Promise<void> {
   const log = createLogger({ fields: { redis: address } });
   const nearCache = maxAgeMs === 0 ? undefined : { maxAgeMs, maxBytes: CACHE_BYTES, maxEntries: CACHE_ENTRIES };
   const connectAs = (token: string): Promise<Client> =>
-    connect({ ...located, level, zone, name: 'redis', nearCache, token });
+    connectForServer({ ...located, level, zone, name: 'redis', nearCache, token });
   const opening = openRedisEndpoint({ connectAs, host, port, tls, log, strictTransactions }, (nobody) =>
     checkSecureBind('The Redis endpoint', options, tls !== undefined, nobody !== undefined),
   );

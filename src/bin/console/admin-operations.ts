@@ -1,6 +1,6 @@
 /** The console's calls to the Admin service: the consistency policy, resource use and write conflicts. */
 import { AdminClient } from '../../adapters/grpc/admin/admin-client.js';
-import { MsgpackValueCodec } from '../../adapters/wire/value-codec.js';
+import { ServerValueCodec } from '../../adapters/wire/server-value-codec.js';
 import type { ConflictView } from '../../console/api.js';
 import type { ConsoleNode, Operator } from '../../console/ports.js';
 import { isAccessDenied, retryableRefusal } from '../../core/errors.js';
@@ -23,7 +23,7 @@ export function operatorOf(
   nodes: readonly ConsoleNode[],
   credentials?: Credentials,
 ): Operator & { close(): Promise<void> } {
-  const codec = new MsgpackValueCodec();
+  const codec = new ServerValueCodec();
   const clients = nodes.map(({ address }) => new AdminClient(address, codec, credentials));
   return {
     policy: async () => {

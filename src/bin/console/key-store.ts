@@ -2,7 +2,8 @@
 import type { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import { inspectKey } from '../../adapters/grpc/admin/inspect-key.js';
 import type { KeyStore } from '../../console/keys/key-browser.js';
-import { connect, type Client } from '../../index.js';
+import type { Client } from '../../index.js';
+import { connectForServer } from '../server-client.js';
 import type { Credentials } from '../../ports/tls.js';
 
 export function keyStoreOf(
@@ -13,7 +14,7 @@ export function keyStoreOf(
   let client: Promise<Client> | undefined;
   const connected = (): Promise<Client> => {
     // Discovery would replace the addresses with those of the fault-injection proxies.
-    client ??= connect({ nodes: addresses, ...credentials, discover: false, name: 'console' }).catch(
+    client ??= connectForServer({ nodes: addresses, ...credentials, discover: false, name: 'console' }).catch(
       (error: unknown) => {
         client = undefined;
         throw error;

@@ -1,7 +1,8 @@
 /** A client pinned to one node, without failover, so that the console shows that node's own responses. */
 import type { PinnedClient } from '../../console/ports.js';
 import { permanentRefusal, type FulcrumError } from '../../core/errors.js';
-import { connect, type Client } from '../../index.js';
+import type { Client } from '../../index.js';
+import { connectForServer } from '../server-client.js';
 import type { Credentials } from '../../ports/tls.js';
 
 /** Request timeout, kept short so that the web console shows failures promptly. */
@@ -16,7 +17,7 @@ interface PinnedCaller extends PinnedClient {
 export function pinnedCaller(node: string, address: string, credentials?: Credentials): PinnedCaller {
   let client: Promise<Client> | undefined;
   const connected = (): Promise<Client> => {
-    client ??= connect({
+    client ??= connectForServer({
       nodes: [address],
       ...credentials,
       discover: false,

@@ -4,7 +4,7 @@ import { lazyChangeTransport } from '../../adapters/grpc/watch/lazy-transport.js
 import { hmacCursorSeal } from '../../adapters/system/cursor-signing.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
-import { MsgpackValueCodec } from '../../adapters/wire/value-codec.js';
+import { ServerValueCodec } from '../../adapters/wire/server-value-codec.js';
 import { settingsOf } from '../../client/calls/settings.js';
 import { Client } from '../../client/client.js';
 import { clientAddress, type NodeTopology } from '../../core/cluster-file/topology.js';
@@ -43,7 +43,7 @@ export function connectInProcess(
       atHand: (key) => own?.atHand(key),
       clock: systemClock,
       random: systemRandom,
-      codec: new MsgpackValueCodec(),
+      codec: new ServerValueCodec(),
       seal: hmacCursorSeal,
       changes: lazyChangeTransport(credentials),
     },

@@ -3,6 +3,7 @@
  * for types that JSON lacks (json-value.ts), so the SDK and the gateway can read each other's values.
  */
 import type { Receipt } from '../../core/receipt.js';
+import { DecodeBudget } from '../../core/decode-budget.js';
 import { invalidArgument } from '../../core/errors.js';
 import { JSON_TYPE } from '../http-server.js';
 import { parseJson, fromJson, toJson } from '../../core/json-value.js';
@@ -26,7 +27,7 @@ export function valueOf(body: Buffer, contentType: string | undefined): unknown 
 
 function fromBody(text: string): unknown {
   try {
-    return fromJson(parseJson(text));
+    return fromJson(parseJson(text), 1, new DecodeBudget(process));
   } catch (cause) {
     return refuse(`Invalid JSON body: ${(cause as Error).message}.`, cause);
   }

@@ -3,6 +3,7 @@ import { runInNewContext } from 'node:vm';
 import test from 'ava';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
+import { ServerValueCodec } from '../../../src/adapters/wire/server-value-codec.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { fromJson, parseJson, toJson } from '../../../src/core/json-value.js';
 
@@ -101,6 +102,9 @@ for (const [title, make] of Object.entries(MAKERS)) {
       const { bytes, encoding } = codec.encode([recipe(make, true)]);
       const read = codec.decode(bytes, encoding);
       deepStrictEqual(read, [recipe(local, true)]);
+      const served = new ServerValueCodec().decode(bytes, encoding);
+      deepStrictEqual(served, read);
+      deepStrictEqual(roundTrip(served), read);
       deepStrictEqual(roundTrip(fromJson(parseJson(JSON.stringify(toJson(read))))), read);
       deepStrictEqual(released.unpack(bytes), [recipe(local, false)]);
     });

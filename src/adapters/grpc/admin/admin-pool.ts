@@ -1,12 +1,12 @@
 /** Keeps one Admin connection per address. */
 import { messageOf, retryableRefusal, FulcrumError } from '../../../core/errors.js';
 import type { Credentials } from '../../../ports/tls.js';
-import { MsgpackValueCodec } from '../../wire/value-codec.js';
+import { ServerValueCodec } from '../../wire/server-value-codec.js';
 import { AdminClient } from './admin-client.js';
 
 export class AdminPool {
   readonly #clients = new Map<string, AdminClient>();
-  readonly #codec = new MsgpackValueCodec();
+  readonly #codec = new ServerValueCodec();
 
   constructor(private readonly credentials: Credentials | undefined) {}
 

@@ -1,10 +1,11 @@
 /** Converts the JSON encoding of the unary API to and from the stored encoding, which every SDK version reads. */
 import { isUtf8 } from 'node:buffer';
+import { DecodeBudget } from '../../../core/decode-budget.js';
 import { invalidArgument, messageOf, withoutFinalPeriod } from '../../../core/errors.js';
 import { fromJson, JsonSizeBudget, parseJson, toJson } from '../../../core/json-value.js';
 import type { EncodedValue } from '../../../ports/value-codec.js';
 import { CodecError } from '../../wire/codec-error.js';
-import { MsgpackValueCodec } from '../../wire/value-codec.js';
+import { ServerValueCodec } from '../../wire/server-value-codec.js';
 
 /** Keeps a reply below the 4 MiB that gRPC clients accept by default. */
 export const JSON_BYTES_MAX = 4_000_000;
@@ -14,25 +15,25 @@ export const JSON_BYTES_MAX = 4_000_000;
  */
 const ESTIMATE_MAX = 8 * 1024 * 1024;
 
-const codec = new MsgpackValueCodec();
+const codec = new ServerValueCodec();
 
 /** Throws a CodecError if the document is malformed or would not be read back unchanged. */
 export function storedFromJson(json: Uint8Array): EncodedValue {
   if (!isUtf8(json)) throw new CodecError('the JSON value cannot be stored: it is not UTF-8');
   try {
-    return codec.encode(fromJson(parseJson(new TextDecoder().decode(json))));
+    return codec.encode(fromJson(parseJson(new TextDecoder().decode(json)), 1, new DecodeBudget(process)));
   } catch (cause) {
     throw new CodecError(`the JSON value cannot be stored: ${withoutFinalPeriod(messageOf(cause))}`, { cause });
   }
 }
 
-/** Throws INVALID_ARGUMENT if the stored bytes are not valid MessagePack, or are too large as JSON. */
+/** Throws INVALID_ARGUMENT if the stored bytes cannot be decoded, or are too large as JSON. */
 export function jsonFromStored(stored: Uint8Array): Uint8Array {
   let value: unknown;
   try {
-    value = codec.decode(stored.subarray(), 'msgpack');
+    value = codec.decode(stored, 'msgpack');
   } catch (cause) {
-    throw unconvertible(`The stored value is not valid MessagePack (${messageOf(cause)})`);
+    throw unconvertible(`The stored value cannot be decoded as MessagePack (${messageOf(cause)})`);
   }
   const json = Buffer.from(JSON.stringify(toJson(value, new JsonSizeBudget(ESTIMATE_MAX))));
   if (json.length > JSON_BYTES_MAX)

@@ -57,6 +57,6 @@ function partialFailure(reason: unknown, failed: number, all: number, tried: num
   );
 }
 
-function tooMuch(): ErrorReply {
+export function tooMuch(): ErrorReply {
   return new ErrorReply(`ERR The values exceed ${REPLY_BYTES_MAX} bytes in total. Request fewer keys per command.`);
 }

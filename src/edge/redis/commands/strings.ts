@@ -11,7 +11,7 @@ import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { Edit, ExpiringValue, KnownValue } from '../store/read-modify-write.js';
 import type { KeyRead } from '../store/key-queues.js';
 import { change, readCommand, writeCommand, type Command, type CommandCall } from './command.js';
-import { forEach } from './multi-key.js';
+import { forEach, REPLY_BYTES_MAX, tooMuch } from './multi-key.js';
 
 const NO_VALUE = Buffer.alloc(0);
 const ABSENT: KnownValue = { held: null, version: 'absent' };
@@ -169,12 +169,33 @@ function msetOneKey(words: CommandArgs): Edit {
   return replacing(words.bytes(words.count - 1), PLAIN);
 }
 
+/**
+ * Converts the values of one reply, and stops at the first failure or once they are too large. A check after each batch
+ * would come too late, because JSON can be thousands of times larger than the stored value.
+ */
+function replyConverter(): (value: unknown) => Uint8Array {
+  let total = 0;
+  let failure: Error | undefined;
+  return (value) => {
+    if (failure !== undefined) throw failure;
+    try {
+      const bytes = bytesOfValue(value);
+      total += bytes.length;
+      if (total > REPLY_BYTES_MAX) throw tooMuch();
+      return bytes;
+    } catch (error) {
+      throw (failure = error as Error);
+    }
+  };
+}
+
 async function mget(call: CommandCall): Promise<RespReply> {
   const { words, session } = call;
   const keys = Array.from({ length: words.count - 1 }, (_, index) => session.storedKey(words, index + 1));
+  const convert = replyConverter();
   const read = async (key: string): Promise<{ bytes: Uint8Array | null; receipt: GetResult['receipt'] }> => {
     const { found, value, receipt } = await session.turns.read(key, session.level);
-    return { bytes: found ? bytesOfValue(value) : null, receipt };
+    return { bytes: found ? convert(value) : null, receipt };
   };
   return (await forEach(call, keys, read, ({ bytes }) => bytes?.length ?? 0)).map(({ bytes }) => bytes);
 }

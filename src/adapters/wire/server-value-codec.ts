@@ -1,0 +1,20 @@
+import { messageOf } from '../../core/errors.js';
+import type { ValueEncoding } from '../../core/register/state.js';
+import { BoundedValueReader } from './bounded-value-reader.js';
+import { CodecError } from './codec-error.js';
+import { hasErrorTrailer, unpackWithErrorTrailer } from './error-trailer.js';
+import { MsgpackValueCodec } from './value-codec.js';
+
+/** The codec of a process that serves several users, where one user's value must not stall the others. */
+export class ServerValueCodec extends MsgpackValueCodec {
+  /** Throws a CodecError for a malformed or too costly value. */
+  override decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
+    if (encoding === 'bytes') return super.decode(bytes, encoding);
+    try {
+      if (!hasErrorTrailer(bytes)) return new BoundedValueReader(bytes).readAll(1)[0];
+      return unpackWithErrorTrailer(bytes, (body) => new BoundedValueReader(body).readAll(2));
+    } catch (cause) {
+      throw cause instanceof CodecError ? cause : new CodecError(messageOf(cause), { cause });
+    }
+  }
+}
