@@ -51,35 +51,49 @@ class QuoteCheck {
     private readonly warnings: Warnings,
   ) {}
 
-  rowsIn({ line, cells, text }: ParsedRow): readonly Row[] {
-    const { dialect, names } = this.header;
-    const mayBeUnquoted = this.detectsQuoting && dialect.delimiter.includes('\t');
-    const isValid = cells !== undefined && isValidCsv(text, cells, dialect.delimiter);
-    const spansLines = cells?.some((cell) => /[\r\n]/.test(cell)) ?? true;
-    const unquoted = spansLines || mayBeUnquoted ? this.#unquotedRows(line, text) : undefined;
-    if (mayBeUnquoted && unquoted !== undefined) {
-      const hasStrayPair = spansLines && !this.#hasSeenQuoting && text.split('"').length === 3;
-      if (!isValid || cells.length < names.length || hasStrayPair) {
-        const message = `The quotes on line ${line} are read as text. If they enclose a cell, use --quoting csv.`;
-        if (isValid || spansLines) this.warnings.add('stray quote', message);
-        return unquoted;
-      }
-    }
-    if (cells === undefined)
-      throw invalidArgument(`Line ${line} cannot be read: a quote is never closed. ${NO_QUOTING}.`);
-    if (!isValid && !mayBeUnquoted) {
+  rowsIn(row: ParsedRow): readonly Row[] {
+    const { delimiter } = this.header.dialect;
+    const isValid = row.cells !== undefined && isValidCsv(row.text, row.cells, delimiter);
+    return this.detectsQuoting && delimiter.includes('\t') ? this.#tsvRows(row, isValid) : [this.#csvRow(row, isValid)];
+  }
+
+  #csvRow(row: ParsedRow, isValid: boolean): Row {
+    const { line, cells } = closed(row);
+    if (!isValid) {
       const remedy = 'Put quotes around the whole cell, and double each quote inside it';
       throw invalidArgument(`Line ${line} cannot be read: a quote is misplaced. ${remedy}. ${NO_QUOTING}.`);
     }
-    const isSuspect = mayBeUnquoted ? !isValid || cells.some((cell) => cell.includes('\t')) : unquoted !== undefined;
-    if (spansLines && isSuspect && this.detectsQuoting)
-      this.warnings.add('rows in cell', `A quoted cell on line ${line} seems to hold whole rows. ${NO_QUOTING}.`);
-    if (mayBeUnquoted && isValid && !this.#hasSeenQuoting && /(^|\t)"/.test(text)) {
+    if (this.detectsQuoting && spansLines(row) && this.#unquotedRows(line, row.text) !== undefined)
+      this.#warnOfRows(line);
+    return { line, cells };
+  }
+
+  #tsvRows(row: ParsedRow, isValid: boolean): readonly Row[] {
+    const { line, text } = row;
+    const unquoted = this.#unquotedRows(line, text);
+    if (unquoted !== undefined && (!isValid || this.#hasStrayPair(row))) {
+      const message = `The quotes on line ${line} are read as text. If they enclose a cell, use --quoting csv.`;
+      if (isValid || spansLines(row)) this.warnings.add('stray quote', message);
+      return unquoted;
+    }
+    const { cells } = closed(row);
+    if (spansLines(row) && (!isValid || cells.some((cell) => cell.includes('\t')))) this.#warnOfRows(line);
+    if (isValid && !this.#hasSeenQuoting && /(^|\t)"/.test(text)) {
       this.#hasSeenQuoting = unquoted === undefined || /[^\t]""/.test(text) || line <= this.header.index + 1;
       if (!this.#hasSeenQuoting)
         this.warnings.add('quotes', `The quotes around a cell on line ${line} are removed. ${NO_QUOTING}.`);
     }
     return [{ line, cells }];
+  }
+
+  /** Whether quotes that are valid CSV probably belong to different cells. */
+  #hasStrayPair(row: ParsedRow): boolean {
+    if (closed(row).cells.length < this.header.names.length) return true;
+    return spansLines(row) && !this.#hasSeenQuoting && row.text.split('"').length === 3;
+  }
+
+  #warnOfRows(line: number): void {
+    this.warnings.add('rows in cell', `A quoted cell on line ${line} seems to hold whole rows. ${NO_QUOTING}.`);
   }
 
   /** Reads the text without quoting. Returns undefined unless each line is then blank or a complete row with a key. */
@@ -95,6 +109,15 @@ class QuoteCheck {
     }
     return rows;
   }
+}
+
+function closed({ line, cells }: ParsedRow): Row {
+  if (cells !== undefined) return { line, cells };
+  throw invalidArgument(`Line ${line} cannot be read: a quote is never closed. ${NO_QUOTING}.`);
+}
+
+function spansLines({ cells }: ParsedRow): boolean {
+  return cells?.some((cell) => /[\r\n]/.test(cell)) ?? true;
 }
 
 /** Whether each cell that starts with a quote follows RFC 4180. A quote inside another cell, as in 27", is text. */

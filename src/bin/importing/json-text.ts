@@ -34,9 +34,7 @@ function withTaggedNumbers(text: string, isForeign: boolean, warnings: Map<strin
       if (stringStart === 0) return text;
       name = unescaped(text.slice(stringStart, stringEnd));
       stringStart = 0;
-      if (objects.at(-1)?.has(name) === true)
-        warnings.set('repeated field', `repeats the field ${quoted(name)}. Only its last value is imported.`);
-      objects.at(-1)?.add(name);
+      addField(objects.at(-1), name, warnings);
     } else if ('0123456789-NI'.includes(character)) {
       NUMBER.lastIndex = at;
       const token = NUMBER.exec(text)?.[0];
@@ -51,6 +49,12 @@ function withTaggedNumbers(text: string, isForeign: boolean, warnings: Map<strin
     }
   }
   return tagged + text.slice(copied);
+}
+
+function addField(names: Set<string> | undefined, name: string, warnings: Map<string, string>): void {
+  if (names?.has(name) === true)
+    warnings.set('repeated field', `repeats the field ${quoted(name)}. Only its last value is imported.`);
+  names?.add(name);
 }
 
 function unescaped(name: string): string {
