@@ -1,4 +1,5 @@
 /** Tracks the keys of a history whose absence from a scan tells the checkers something. */
+import { mayBeLockQueue } from '../../src/core/lock-queue.js';
 import { compareIn, isInRange, type KeyRange } from '../../src/core/scan/key-range.js';
 import type { HistoryEvent } from '../history.js';
 
@@ -11,11 +12,11 @@ export class ExpectedKeys {
 
   constructor(private readonly history: readonly HistoryEvent[]) {}
 
-  /** Returns the keys of the range that may have a value, in scan order. */
+  /** Returns the keys of the range that may have a value, in scan order. Scans hide the wait queues of locks. */
   within(range: KeyRange): string[] {
     this.#readNewEvents();
     return [...this.#seenAtMs.keys()]
-      .filter((key) => isInRange(key, range) && !key.endsWith('#lock-queue'))
+      .filter((key) => isInRange(key, range) && !mayBeLockQueue(key))
       .sort((a, b) => compareIn(range, a, b));
   }
 
