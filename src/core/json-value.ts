@@ -152,14 +152,9 @@ function markedValue(mark: Mark, content: Json, convert: Convert, budget: Decode
       return numberOf(textOf(mark, content));
     case '$undefined':
       return undefined;
-    case '$map': {
-      const entries = listOf(mark, content).map((pair) => pairOf(mark, pair, convert));
-      return budget?.map(entries) ?? new Map(entries);
-    }
-    case '$set': {
-      const items = listOf(mark, content).map(convert);
-      return budget?.set(items) ?? new Set(items);
-    }
+    case '$map':
+    case '$set':
+      return collectionOf(mark, listOf(mark, content), convert, budget);
     case '$buffer':
       return bufferOf(listOf(mark, content));
     case '$regexp':
@@ -198,6 +193,12 @@ function numberOf(name: string): number {
   if (!['NaN', 'Infinity', '-Infinity', '-0'].includes(name))
     throw malformed('$number', 'NaN, Infinity, -Infinity or -0');
   return Number(name);
+}
+
+function collectionOf(mark: Mark, list: readonly Json[], convert: Convert, budget: DecodeBudget | undefined): object {
+  if (mark === '$set') return budget?.set(list.map(convert)) ?? new Set(list.map(convert));
+  const entries = list.map((pair) => pairOf(mark, pair, convert));
+  return budget?.map(entries) ?? new Map(entries);
 }
 
 function pairOf(mark: Mark, pair: Json, convert: Convert): [unknown, unknown] {

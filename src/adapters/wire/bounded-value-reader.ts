@@ -59,7 +59,11 @@ export class BoundedValueReader {
     if (token < 0x90) return this.#map(token - 0x80, depth);
     if (token < 0xa0) return this.#array(token - 0x90, depth);
     if (token < 0xc0) return this.#text(token - 0xa0);
-    if (token >= 0xe0) return token - 0x100;
+    return token >= 0xe0 ? token - 0x100 : this.#typedValue(token, depth);
+  }
+
+  /** Reads a value whose first byte, 0xc0 to 0xdf, holds only its type. */
+  #typedValue(token: number, depth: number): unknown {
     if (token >= 0xde) return this.#map(this.#uint(2 << (token - 0xde)), depth);
     if (token >= 0xdc) return this.#array(this.#uint(2 << (token - 0xdc)), depth);
     if (token >= 0xd9) return this.#text(this.#uint(1 << (token - 0xd9)));
