@@ -57,6 +57,25 @@ export interface StoreBatch {
   readonly frames?: readonly StoreFrame[];
   readonly records: readonly StoreChange[];
   readonly notes: readonly MetadataChange[];
+  /** A batch without this field invalidates the saved summary. */
+  readonly summary?: SummaryChange | undefined;
+}
+
+/** The effect of a batch on the record summary (see {@link SummaryStore}). */
+export interface SummaryChange {
+  readonly delta: Uint8Array;
+  /** The whole summary after the batch. From the next checkpoint on, it replaces all deltas so far. */
+  readonly snapshot?: Uint8Array | undefined;
+}
+
+/** Keeps the record summary (the Merkle trees and counts, as opaque bytes) consistent with the records across crashes. */
+export interface SummaryStore {
+  /** Whether there is no valid snapshot, or the deltas have outgrown it. */
+  needsSnapshot(): boolean;
+  /** Returns, once, the snapshot and deltas that describe the records at startup. Empty if none are valid. */
+  takeRecovered(): readonly Uint8Array[];
+  /** Sets the snapshot without a write. No write may be in flight. */
+  replace(snapshot: Uint8Array): void;
 }
 
 export interface RecordPage {
@@ -84,6 +103,8 @@ export type Done<T> = (error: Error | null, result: T) => void;
 
 /** Durable records of one node. Every implementation passes test/conformance/store.ts. */
 export interface Store {
+  /** Undefined if the store cannot save a summary. */
+  readonly summary?: SummaryStore | undefined;
   /** Reads one record per key, or undefined for a missing key. Sees every completed write. */
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void;
   /** Writes the batch atomically, and calls back after it is synced to disk (docs/protocol.md rule 3). */

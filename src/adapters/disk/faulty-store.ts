@@ -28,6 +28,10 @@ export class FaultyStore implements LoggedStore {
     return this.real.position;
   }
 
+  get summary(): Store['summary'] {
+    return this.real.summary;
+  }
+
   get fault(): DiskFault {
     return this.#fault;
   }

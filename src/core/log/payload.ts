@@ -74,6 +74,10 @@ export class PayloadReader {
 
   constructor(private readonly bytes: Uint8Array) {}
 
+  get hasMore(): boolean {
+    return this.#at < this.bytes.length;
+  }
+
   count(): number {
     this.#at += COUNT_BYTES;
     return readUint32(this.bytes, this.#at - COUNT_BYTES);

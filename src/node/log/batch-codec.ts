@@ -1,4 +1,4 @@
-/** Encodes a batch as the payload of a write-ahead log entry, in replay order: frames, records, metadata entries. */
+/** Encodes a batch as the payload of a write-ahead log entry, in replay order: frames, records, metadata entries. An optional summary delta follows, which releases before 0.3.0 neither read nor write. */
 import { type PayloadReader, type PayloadWriter } from '../../core/log/payload.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import { METADATA_SPACES, type MetadataChange, type StoreBatch, type StoreChange } from '../../ports/store.js';
@@ -7,9 +7,14 @@ export interface LoggedBatch {
   readonly frames: readonly Uint8Array[];
   readonly records: readonly StoreChange[];
   readonly notes: readonly MetadataChange[];
+  readonly summaryDelta: Uint8Array | undefined;
 }
 
-export function writeBatch(to: PayloadWriter, { frames = [], records, notes }: StoreBatch, codec: RecordCodec): void {
+export function writeBatch(
+  to: PayloadWriter,
+  { frames = [], records, notes, summary }: StoreBatch,
+  codec: RecordCodec,
+): void {
   to.count(frames.length);
   for (const { bytes } of frames) to.blob(bytes);
   to.count(records.length);
@@ -23,6 +28,7 @@ export function writeBatch(to: PayloadWriter, { frames = [], records, notes }: S
     to.text(name);
     to.blob(bytes);
   }
+  if (summary !== undefined) to.blob(summary.delta);
 }
 
 export function readBatch(from: PayloadReader, codec: RecordCodec): LoggedBatch {
@@ -38,7 +44,7 @@ export function readBatch(from: PayloadReader, codec: RecordCodec): LoggedBatch 
     // Copy the bytes, because a view would keep the whole segment in memory.
     return { space, name, bytes: from.blob()?.slice() ?? null };
   });
-  return { frames, records, notes };
+  return { frames, records, notes, summaryDelta: from.hasMore ? from.blob()!.slice() : undefined };
 }
 
 function listOf<T>(from: PayloadReader, read: () => T): T[] {

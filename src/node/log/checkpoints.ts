@@ -4,13 +4,22 @@
  */
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { MetadataChange, Store } from '../../ports/store.js';
+import type { Journal, JournalExtent, JournalUpdate } from './journal.js';
+import type { KeyFilter } from './key-filter.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
 import type { Checkpoint, WriteAheadLog } from './write-ahead-log.js';
 
 /** Delay from the first unflushed change to a checkpoint, unless the size of the WAL triggers one earlier. */
 const PERIOD_MS = 10_000;
+const CHUNKS_PER_WRITE = 4;
 
 type Done = (error: Error | null) => void;
+
+/** The checkpoint entry in the backing store. */
+export interface StoredCheckpoint extends Checkpoint {
+  readonly filter?: JournalExtent | undefined;
+  readonly summary?: JournalExtent | undefined;
+}
 
 interface Job {
   readonly slices: Slices;
@@ -21,6 +30,8 @@ interface CheckpointsOptions {
   readonly store: Store;
   readonly log: WriteAheadLog;
   readonly pending: PendingChanges;
+  readonly filter: KeyFilter;
+  readonly summary: Journal;
   readonly clock: Clock;
   /**
    * Called when a checkpoint ends. A successful checkpoint may free WAL segments; after a failed one, no segment is
@@ -43,9 +54,15 @@ export class Checkpoints {
     this.#options = options;
   }
 
-  /** Starts or schedules a checkpoint if the WAL has unflushed entries. */
+  /** Whether a checkpoint would save anything. */
+  get isNeeded(): boolean {
+    const { log, filter, summary } = this.#options;
+    return log.isAhead || filter.hasUnsaved || summary.hasUnsaved;
+  }
+
+  /** Starts or schedules a checkpoint if one is needed. */
   changed(): void {
-    if (this.#isRunning || !this.#options.log.isAhead) return;
+    if (this.#isRunning || !this.isNeeded) return;
     if (this.#options.log.isLong) this.begin();
     else this.#timer ??= this.#options.clock.setTimer(PERIOD_MS, () => this.begin());
   }
@@ -59,11 +76,13 @@ export class Checkpoints {
   }
 
   begin(): void {
-    const { store, log, pending, onEnd } = this.#options;
+    const { log, pending, onEnd } = this.#options;
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#isRunning = true;
     const checkpoint = { id: log.id, position: log.durable };
+    // The flushed records may be newer than the position. The summary must not be, because replay adds the later deltas.
+    const summary = this.#options.summary.takeUpdate();
     const marked: Done = (error) => {
       if (error !== null) return onEnd(error);
       log.release(checkpoint.position);
@@ -72,9 +91,19 @@ export class Checkpoints {
       onEnd(null);
     };
     this.flush(pending.all(), (error) => {
-      if (error === null) store.write({ records: [], notes: [checkpointNote(checkpoint)] }, marked);
+      if (error === null) this.#commit(checkpoint, summary, marked);
       else onEnd(error);
     });
+  }
+
+  /** Writes the journals, then the checkpoint entry that makes them valid. */
+  #commit(checkpoint: Checkpoint, summary: JournalUpdate, done: Done): void {
+    const filter = this.#options.filter.takeUpdate();
+    const entry = checkpointNote({ ...checkpoint, filter: filter.extent, summary: summary.extent });
+    this.flush(
+      commitSlices([...filter.chunks, ...summary.chunks], [entry, ...filter.deletions, ...summary.deletions]),
+      done,
+    );
   }
 
   /** Writes these changes to the backing store, then calls `done`, possibly synchronously. */
@@ -96,8 +125,9 @@ export class Checkpoints {
       job.done(this.#failure);
       return this.#flushNext();
     }
-    const { store, pending } = this.#options;
-    store.write(slice, (error) => {
+    const { store, pending, filter, log } = this.#options;
+    store.write({ ...slice, notes: [...slice.notes, flushedNote(log.durable)] }, (error) => {
+      filter.flushed(slice);
       if (error === null) pending.written(slice);
       else this.#failure = error;
       this.#jobs.push(job);
@@ -106,12 +136,28 @@ export class Checkpoints {
   }
 }
 
-const CHECKPOINT = 'checkpoint';
+/** Yields the chunks in small batches. The final batch also holds `last`. */
+function* commitSlices(chunks: MetadataChange[], last: readonly MetadataChange[]): Slices {
+  while (chunks.length > CHUNKS_PER_WRITE) yield { records: [], notes: chunks.splice(0, CHUNKS_PER_WRITE) };
+  yield { records: [], notes: [...chunks, ...last] };
+}
 
-export function checkpointNote(checkpoint: Checkpoint): MetadataChange {
+const CHECKPOINT = 'checkpoint';
+/** Names the entry with the highest WAL position whose changes may be in the backing store. */
+export const FLUSHED = 'flushed';
+
+export function flushedNote(position: number): MetadataChange {
+  return { space: 'log', name: FLUSHED, bytes: new TextEncoder().encode(String(position)) };
+}
+
+export function flushedFrom(note: Uint8Array): number {
+  return Number(new TextDecoder().decode(note));
+}
+
+export function checkpointNote(checkpoint: StoredCheckpoint): MetadataChange {
   return { space: 'log', name: CHECKPOINT, bytes: new TextEncoder().encode(JSON.stringify(checkpoint)) };
 }
 
-export function checkpointFrom(note: Uint8Array): Checkpoint {
-  return JSON.parse(new TextDecoder().decode(note)) as Checkpoint;
+export function checkpointFrom(note: Uint8Array): StoredCheckpoint {
+  return JSON.parse(new TextDecoder().decode(note)) as StoredCheckpoint;
 }

@@ -9,7 +9,8 @@ import type { Random } from '../../ports/random.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import type { FrameReplay, Store } from '../../ports/store.js';
 import { readBatch, type LoggedBatch } from './batch-codec.js';
-import { checkpointFrom, checkpointNote } from './checkpoints.js';
+import { checkpointFrom, checkpointNote, type StoredCheckpoint } from './checkpoints.js';
+import { loadDerivedState } from './derived-state.js';
 import { WalStore, type WalStoreDeps } from './wal-store.js';
 import { PendingChanges } from './pending-changes.js';
 import { WriteAheadLog, type Checkpoint } from './write-ahead-log.js';
@@ -43,7 +44,10 @@ export function openWalStore(options: WalStoreOptions, done: (opened: WalStore |
       return done(error instanceof Error ? error : new Error(String(error)));
     }
     replay(batches, checkpoint, options, (pending) => {
-      done(pending instanceof Error ? pending : new WalStore({ ...options, log, pending }));
+      if (pending instanceof Error) return done(pending);
+      loadDerivedState(options, checkpoint, batches, (derived) => {
+        done(derived instanceof Error ? derived : new WalStore({ ...options, ...derived, log, pending }));
+      });
     });
   });
 }
@@ -51,7 +55,7 @@ export function openWalStore(options: WalStoreOptions, done: (opened: WalStore |
 /** Reads the checkpoint, or creates the first one if the store is new or was written by a version without a WAL. */
 function findCheckpoint(
   { store, disk, random, log }: WalStoreOptions,
-  done: (found: Checkpoint | Error) => void,
+  done: (found: StoredCheckpoint | Error) => void,
 ): void {
   store.notes('log', '', '', 1, (error, [note]) => {
     if (error !== null) return done(error);

@@ -19,14 +19,16 @@ import type {
   RecordPage,
   Store,
   StoreBatch,
+  SummaryStore,
 } from '../../ports/store.js';
 import { writeBatch } from './batch-codec.js';
 import { Checkpoints } from './checkpoints.js';
+import type { DerivedState } from './derived-state.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
 import { overlay } from './range-overlay.js';
 import type { WriteAheadLog } from './write-ahead-log.js';
 
-export interface WalStoreDeps {
+export interface WalStoreDeps extends DerivedState {
   /** The backing store. It must apply writes one at a time, in order. */
   readonly store: Store;
   readonly log: WriteAheadLog;
@@ -47,6 +49,15 @@ interface Write {
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
 export class WalStore implements LoggedStore {
+  readonly summary: SummaryStore = {
+    needsSnapshot: () => this.#deps.summary.needsSnapshot,
+    takeRecovered: () => this.#deps.recovered.splice(0),
+    replace: (snapshot) => {
+      if (this.#closing !== undefined) return;
+      this.#deps.summary.replace(snapshot);
+      this.#checkpoints.changed();
+    },
+  };
   readonly #deps: WalStoreDeps;
   readonly #payload = new PayloadWriter();
   readonly #checkpoints: Checkpoints;
@@ -60,6 +71,7 @@ export class WalStore implements LoggedStore {
   constructor(parts: WalStoreDeps) {
     this.#deps = parts;
     this.#checkpoints = new Checkpoints({ ...parts, onEnd: (error) => this.#checkpointEnded(error) });
+    parts.filter.start(() => this.#checkpoints.changed());
     this.#checkpoints.changed();
   }
 
@@ -79,8 +91,11 @@ export class WalStore implements LoggedStore {
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
-    const { store, pending } = this.#deps;
-    const changed = keys.map((key) => pending.record(key));
+    const { store, pending, filter } = this.#deps;
+    const changed = keys.map((key) => {
+      const record = pending.record(key);
+      return record === undefined && !filter.mayContain(key) ? null : record;
+    });
     const others = keys.filter((_, index) => changed[index] === undefined);
     store.read(others, (error, found) => {
       if (error !== null) return done(error, []);
@@ -136,11 +151,14 @@ export class WalStore implements LoggedStore {
     this.#closing ??= new Promise<void>((resolve) => {
       this.#onEnd = () => {
         if (this.#isWriting || this.#waiting.length > 0) return;
-        if (this.#failure !== undefined || !this.#deps.log.isAhead) resolve();
-        else if (!this.#checkpoints.isRunning) this.#checkpoints.begin();
+        if (this.#failure !== undefined) return resolve();
+        if (this.#checkpoints.isRunning) return;
+        if (this.#checkpoints.isNeeded) this.#checkpoints.begin();
+        else resolve();
       };
       this.#onEnd();
     }).then(() => {
+      this.#deps.filter.stop();
       this.#checkpoints.stop();
       this.#deps.log.close();
       return this.#deps.store.close();
@@ -157,6 +175,7 @@ export class WalStore implements LoggedStore {
       this.#isWriting = false;
       if (error === null) {
         this.#deps.pending.add(next.batch);
+        this.#updateSummary(next.batch);
         this.#deps.took?.(next.batch);
         this.#checkpoints.changed();
       }
@@ -164,6 +183,15 @@ export class WalStore implements LoggedStore {
       this.#writeNext();
       this.#onEnd?.();
     });
+  }
+
+  #updateSummary({ summary: change }: StoreBatch): void {
+    const { summary, recovered } = this.#deps;
+    // The recovered summary does not include this batch.
+    recovered.length = 0;
+    if (change === undefined) summary.invalidate();
+    else if (change.snapshot === undefined) summary.append(change.delta);
+    else summary.replace(change.snapshot);
   }
 
   #append(batch: StoreBatch, done: Written): void {

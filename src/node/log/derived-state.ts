@@ -1,0 +1,74 @@
+/** Loads the state that checkpoints save beside the records: the key filter and the record summary. */
+import type { Clock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+import type { Store } from '../../ports/store.js';
+import type { WalDisk } from '../../ports/wal-disk.js';
+import type { LoggedBatch } from './batch-codec.js';
+import { checkpointNote, FLUSHED, flushedFrom, flushedNote, type StoredCheckpoint } from './checkpoints.js';
+import { Journal } from './journal.js';
+import { KeyFilter } from './key-filter.js';
+
+export interface DerivedState {
+  readonly filter: KeyFilter;
+  readonly summary: Journal;
+  /** The summary's snapshot and deltas up to the end of the WAL. Empty if the summary must be rebuilt. */
+  readonly recovered: Uint8Array[];
+}
+
+interface DerivedStateOptions {
+  readonly store: Store;
+  readonly disk: WalDisk;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+type Loaded = (loaded: DerivedState | Error) => void;
+
+/** @param batches - The WAL entries after the checkpoint. */
+export function loadDerivedState(
+  options: DerivedStateOptions,
+  checkpoint: StoredCheckpoint,
+  batches: readonly LoggedBatch[],
+  done: Loaded,
+): void {
+  const { store } = options;
+  const { id, position } = checkpoint;
+  const end = position + batches.length;
+  store.notes('log', FLUSHED, '', 1, (error, [note]) => {
+    if (error !== null) return done(error);
+    if (note === undefined || flushedFrom(note.bytes) <= end) return load(options, checkpoint, batches, done);
+    // The WAL has lost entries whose records were already flushed, so nothing accounts for those records. Discard the
+    // saved state on disk too, before new entries take the lost positions.
+    store.write({ records: [], notes: [checkpointNote({ id, position }), flushedNote(end)] }, (failure) => {
+      if (failure === null) load(options, { id, position }, batches, done);
+      else done(failure);
+    });
+  });
+}
+
+function load(
+  { store, disk, clock, log }: DerivedStateOptions,
+  checkpoint: StoredCheckpoint,
+  batches: readonly LoggedBatch[],
+  done: Loaded,
+): void {
+  const open = (name: 'filter' | 'summary', use: (journal: Journal, saved?: Uint8Array[]) => void): void => {
+    const journal = new Journal(`${name}/`, disk.checksum);
+    journal.load(store, checkpoint[name], (error, saved) => {
+      if (error !== null) return done(error);
+      if (saved === undefined && checkpoint[name] !== undefined)
+        log.warn({ index: name }, 'A saved index is damaged; rebuilding it from the records');
+      use(journal, saved);
+    });
+  };
+  open('filter', (journal, savedFilter) => {
+    const filter = new KeyFilter({ store, clock, journal }, savedFilter);
+    open('summary', (summary, saved) => {
+      const deltas = batches.flatMap(({ summaryDelta }) => (summaryDelta === undefined ? [] : [summaryDelta]));
+      const isCurrent = saved !== undefined && deltas.length === batches.length;
+      if (isCurrent) for (const delta of deltas) summary.append(delta);
+      else summary.invalidate();
+      done({ filter, summary, recovered: isCurrent ? [...saved, ...deltas] : [] });
+    });
+  });
+}
