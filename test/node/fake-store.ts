@@ -23,6 +23,8 @@ export class FakeStore implements LoggedStore {
   readonly shelf = new InMemoryMetadata();
   readonly reads: (readonly string[])[] = [];
   readonly expiries: Expiry[] = [];
+  /** Number of records and index entries that scans and listings have returned. */
+  listed = 0;
   /** Number of completed writes. */
   position = 0;
   holdReads = false;
@@ -65,7 +67,7 @@ export class FakeStore implements LoggedStore {
   scan(after: string, limit: number, done: Done<RecordPage>): void {
     this.#later(false, () => {
       const keys = [...this.records.keys()].filter((key) => key > after).sort();
-      const entries = keys.slice(0, limit).map((key) => ({ key, record: this.records.get(key)! }));
+      const entries = this.#counted(keys.slice(0, limit)).map((key) => ({ key, record: this.records.get(key)! }));
       done(this.failure, { entries, more: keys.length > limit });
     });
   }
@@ -79,15 +81,16 @@ export class FakeStore implements LoggedStore {
   ): void {
     this.#later(false, () => {
       const failure = this.failure ?? this.noteFailure;
-      done(failure, failure === null ? this.shelf.list(space, prefix, after, limit) : []);
+      done(failure, failure === null ? this.#counted(this.shelf.list(space, prefix, after, limit)) : []);
     });
   }
 
   expiring(after: Expiry | null, until: number, limit: number, done: Done<readonly Expiry[]>): void {
     this.#later(false, () => {
-      const from = after === null ? 0 : this.expiries.findIndex((one) => sameExpiry(one, after)) + 1;
-      const due = this.expiries.slice(from).filter(({ expiresAt }) => expiresAt <= until);
-      done(this.expiryFailure, this.expiryFailure === null ? due.slice(0, limit) : []);
+      const isAfter = ({ expiresAt, key }: Expiry): boolean =>
+        after === null || expiresAt > after.expiresAt || (expiresAt === after.expiresAt && key > after.key);
+      const due = this.expiries.filter((one) => isAfter(one) && one.expiresAt <= until);
+      done(this.expiryFailure, this.expiryFailure === null ? this.#counted(due.slice(0, limit)) : []);
     });
   }
 
@@ -108,6 +111,11 @@ export class FakeStore implements LoggedStore {
     const held = this.#held;
     this.#held = [];
     for (const run of held) this.timeline.defer(run);
+  }
+
+  #counted<T>(page: readonly T[]): readonly T[] {
+    this.listed += page.length;
+    return page;
   }
 
   #put({ key, record }: StoreChange): void {

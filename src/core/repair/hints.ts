@@ -56,6 +56,8 @@ interface Target {
 
 export class HintIndex {
   readonly #targets = new Map<string, Target>();
+  /** No hint was stored before this time, so `expired` need not look at any until it is old enough. */
+  #oldestMs = Infinity;
 
   /** Adds a new hint, or one loaded from disk at startup. */
   add(target: string, hint: Hint): Addition {
@@ -66,6 +68,7 @@ export class HintIndex {
     if (book.bytes + costOf(hint) > HINT_BYTES_MAX) return 'overflow';
     book.hints.set(hint.key, hint);
     book.bytes += costOf(hint);
+    this.#oldestMs = Math.min(this.#oldestMs, hint.storedAtMs);
     return 'store';
   }
 
@@ -99,9 +102,14 @@ export class HintIndex {
   /** Removes and returns expired hints, which the caller must delete from disk. `nowMs` is wall-clock time. */
   expired(nowMs: number): { readonly target: string; readonly hint: Hint }[] {
     const expired: { target: string; hint: Hint }[] = [];
+    if (this.#oldestMs + HINT_LIFETIME_MS > nowMs) return expired;
+    this.#oldestMs = Infinity;
     for (const [target, book] of this.#targets) {
       for (const hint of book.hints.values()) {
-        if (hint.storedAtMs + HINT_LIFETIME_MS > nowMs) continue;
+        if (hint.storedAtMs + HINT_LIFETIME_MS > nowMs) {
+          this.#oldestMs = Math.min(this.#oldestMs, hint.storedAtMs);
+          continue;
+        }
         this.#drop(book, hint);
         expired.push({ target, hint });
       }

@@ -116,6 +116,7 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     const { before, after, from } = step;
     this.trees.changed(step);
     this.#collector.changed(step);
+    this.#sweeper.changed(step);
     if (before.accepted === after.accepted) return;
     if (this.#watermarks.accepted(after.accepted.time, from === context.self.node ? null : from))
       context.replica.note(watermarksEntry(this.#watermarks));

@@ -11,6 +11,8 @@ import type { Version } from '../../core/register/version.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Expiry, Store } from '../../ports/store.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RecordStep } from '../replica/record-watcher.js';
+import { IndexPasses, type IndexPass } from './index-passes.js';
 import { PeriodicTask } from './periodic-task.js';
 import { forEachLimited } from './for-each-limited.js';
 
@@ -22,9 +24,11 @@ interface ExpirySweeperDeps {
   readonly execute: Kv['execute'];
 }
 
+/** How much each expired value that stays in the index delays the next look at those values. */
+const RETRY_MS_PER_VALUE = 5;
+
 export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
-  /** Cursor into the expiry index. Null makes the next run start from the beginning. */
-  #after: Expiry | null = null;
+  readonly #passes = new IndexPasses(this.parts.context, RETRY_MS_PER_VALUE);
   #outdated: Expiry[] = [];
   /** Number of expired values replaced with tombstones since startup. */
   swept = 0;
@@ -33,20 +37,32 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
     this.later(SWEEP_PERIOD_MS, () => this.#run());
   }
 
+  changed({ after: { state } }: RecordStep): void {
+    if (state !== null && state.expiresAt > 0) this.#passes.added(state.expiresAt);
+  }
+
   #run(): void {
+    const until = Math.floor(this.parts.context.links.now());
+    this.#passes.begin(until, (pass) => this.#readPage(pass, { expiresAt: pass.from, key: '' }));
+  }
+
+  #readPage(pass: IndexPass, after: Expiry): void {
+    if (this.isStopped) return;
     const { store, context } = this.parts;
-    store.expiring(this.#after, context.links.now(), SWEEP_BATCH, (error, expiries) => {
+    store.expiring(after, pass.until, SWEEP_BATCH, (error, expiries) => {
       if (this.isStopped) return;
-      if (error !== null) context.log.warn({ error: error.message }, 'expired values cannot be listed');
-      const isFull = expiries.length === SWEEP_BATCH;
-      this.#after = isFull ? expiries[SWEEP_BATCH - 1]! : null;
+      if (error !== null) {
+        context.log.warn({ error: error.message }, 'expired values cannot be listed');
+        this.#passes.retry(after.expiresAt);
+      }
       const visit = (expiry: Expiry, done: () => void): void => {
         this.#visit(expiry, done);
       };
       forEachLimited(expiries, Infinity, visit, () => {
         if (this.isStopped) return;
         this.#forget();
-        this.later(isFull ? SWEEP_BUSY_PAUSE_MS : SWEEP_PERIOD_MS, () => this.#run());
+        if (expiries.length < SWEEP_BATCH) this.later(SWEEP_PERIOD_MS, () => this.#run());
+        else this.later(SWEEP_BUSY_PAUSE_MS, () => this.#readPage(pass, expiries.at(-1)!));
       });
     });
   }
@@ -55,8 +71,11 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
     this.parts.context.replica.durable(expiry.key, (record) => {
       if (!matchesExpiry(record, expiry)) {
         this.#outdated.push(expiry);
-        done();
-      } else if (this.isStopped || !this.#isFirst(expiry.key)) done();
+        return done();
+      }
+      // A later pass removes the entry, or sweeps the value if no replica has done so.
+      this.#passes.retry(expiry.expiresAt);
+      if (this.isStopped || !this.#isFirst(expiry.key)) done();
       else this.#sweep(expiry.key, record.state!.version, done);
     });
   }

@@ -4,10 +4,12 @@
  */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { collectable, inspect } from '../../core/repair/tombstone-gc.js';
-import { COLLECT_BATCH, COLLECT_PERIOD_MS } from '../../core/defaults.js';
+import { COLLECT_BATCH, COLLECT_PERIOD_MS, SWEEP_BUSY_PAUSE_MS } from '../../core/defaults.js';
 import type { Inspection } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/ring.js';
-import type { MetadataEntry, Store } from '../../ports/store.js';
+import type { Store } from '../../ports/store.js';
+import { IndexPasses, type IndexPass } from './index-passes.js';
+import { TombstoneIndex, type IndexedTombstone } from './tombstone-index.js';
 import { PeriodicTask } from './periodic-task.js';
 import { requestFromPeer } from './peer-request.js';
 import { forEachLimited } from './for-each-limited.js';
@@ -22,21 +24,23 @@ interface TombstoneCollectorDeps {
   readonly graceMs: number;
 }
 
-const NOTHING = new Uint8Array(0);
+/** How much each due tombstone that could not be purged delays the next attempt. */
+const RETRY_MS_PER_TOMBSTONE = 5_000;
 
 export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   /** Number of tombstones that this node has purged from all replicas since startup. */
   collected = 0;
+  readonly #passes = new IndexPasses(this.parts.context, RETRY_MS_PER_TOMBSTONE);
+  readonly #index = new TombstoneIndex(this.parts.store, this.parts.context.replica, (time) =>
+    this.#passes.added(time),
+  );
 
   protected begin(): void {
-    this.later(COLLECT_PERIOD_MS, () => this.#run(''));
+    this.later(COLLECT_PERIOD_MS, () => this.#migrate(''));
   }
 
-  /** Updates the tombstone index, in the same commit as the record. */
-  changed({ key, before, after }: RecordStep): void {
-    const was = before.state?.hasValue === false;
-    const is = after.state?.hasValue === false;
-    if (was !== is) this.parts.context.replica.note({ space: 'tombstone', name: key, bytes: is ? NOTHING : null });
+  changed(step: RecordStep): void {
+    this.#index.changed(step);
   }
 
   /**
@@ -63,34 +67,64 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
     });
   }
 
-  #run(after: string): void {
-    const { store, context } = this.parts;
-    store.notes('tombstone', '', after, COLLECT_BATCH, (error, notes) => {
+  /** Indexes the tombstones that an older release wrote, and then starts collecting. */
+  #migrate(after: string): void {
+    this.#index.migrate(after, (error, next) => {
       if (this.isStopped) return;
-      if (error !== null) context.log.warn({ error: error.message }, 'tombstones cannot be listed');
-      const collect = ({ name }: MetadataEntry, done: () => void): void => {
-        this.#collectIfFirst(name, done);
-      };
-      forEachLimited(notes, Infinity, collect, () => {
-        if (this.isStopped) return;
-        if (notes.length === COLLECT_BATCH) this.#run(notes.at(-1)!.name);
-        else this.start();
+      if (error !== null) this.#warn(error);
+      if (next === undefined) this.#run();
+      else this.later(error === null ? SWEEP_BUSY_PAUSE_MS : COLLECT_PERIOD_MS, () => this.#migrate(next));
+    });
+  }
+
+  #run(): void {
+    const { context, graceMs } = this.parts;
+    const until = Math.max(0, context.clock.physicalMicros() - graceMs * 1_000 - 1);
+    this.#passes.begin(until, (pass) => this.#readPage(pass, { time: pass.from, key: '' }));
+  }
+
+  #readPage(pass: IndexPass, after: IndexedTombstone): void {
+    if (this.isStopped) return;
+    this.#index.list(after, COLLECT_BATCH, (error, entries) => {
+      if (this.isStopped) return;
+      if (error !== null) {
+        this.#warn(error);
+        this.#passes.retry(after.time);
+      }
+      const due = entries.filter(({ time }) => time <= pass.until);
+      const visit = (entry: IndexedTombstone, done: () => void): void =>
+        this.#visit(pass, entry, (isRemoved) => {
+          if (!isRemoved) this.#passes.retry(entry.time);
+          done();
+        });
+      forEachLimited(due, Infinity, visit, () => {
+        if (due.length === COLLECT_BATCH) this.#readPage(pass, due.at(-1)!);
+        else this.later(COLLECT_PERIOD_MS, () => this.#run());
       });
     });
   }
 
-  #collectIfFirst(key: string, done: () => void): void {
+  /** Purges a due tombstone if this node coordinates that. Otherwise only the first visit reads the record. */
+  #visit(pass: IndexPass, entry: IndexedTombstone, done: (isRemoved: boolean) => void): void {
+    if (entry.time < pass.unseenFrom && !this.#coordinates(entry.key)) return done(false);
+    this.#index.verify(entry, (isCurrent) => {
+      if (!isCurrent || !this.#coordinates(entry.key)) return done(!isCurrent);
+      this.collect(entry.key, (collected) => {
+        if (collected) this.collected += 1;
+        done(collected);
+      });
+    });
+  }
+
+  #coordinates(key: string): boolean {
     const { context, ring } = this.parts;
     const homes = ring.homeReplicas(key);
     const { node } = context.self;
-    if (homes[0] !== node || !homes.every((home) => home === node || context.links.reachable(home))) {
-      done();
-      return;
-    }
-    this.collect(key, (collected) => {
-      if (collected) this.collected += 1;
-      done();
-    });
+    return homes[0] === node && homes.every((home) => home === node || context.links.reachable(home));
+  }
+
+  #warn(error: Error): void {
+    this.parts.context.log.warn({ error: error.message }, 'tombstones cannot be listed');
   }
 
   #inspectAll(key: string, others: readonly string[], done: (found: readonly Inspection[]) => void): void {

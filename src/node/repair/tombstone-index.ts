@@ -1,0 +1,93 @@
+/**
+ * Lists a node's tombstones by the time of their accepted ballot.
+ *
+ * Releases up to 0.2.0 list tombstones by key in the `tombstone` metadata space, and cannot replay a write-ahead log
+ * with a space that they do not know. This index therefore uses a prefix of the `place` space, which they never read.
+ * They do not update it either, so an entry may be outdated after a rollback.
+ */
+import { SWEEP_BATCH } from '../../core/defaults.js';
+import type { Micros } from '../../core/register/ballot.js';
+import type { Done, MetadataEntry, Store } from '../../ports/store.js';
+import type { RecordStep } from '../replica/record-watcher.js';
+import type { Replica } from '../replica/replica.js';
+import { forEachLimited } from './for-each-limited.js';
+
+export interface IndexedTombstone {
+  readonly time: Micros;
+  readonly key: string;
+}
+
+const PREFIX = '~deleted/';
+/** Hexadecimal digits of the largest safe integer. */
+const TIME_DIGITS = 14;
+const NOTHING = new Uint8Array(0);
+
+export class TombstoneIndex {
+  constructor(
+    private readonly store: Store,
+    private readonly replica: Replica,
+    private readonly onAdded: (time: Micros) => void,
+  ) {}
+
+  /** Updates the index in the same commit as the record. */
+  changed({ key, before, after }: RecordStep): void {
+    const was = tombstoneTime(before);
+    const is = tombstoneTime(after);
+    if (was === is) return;
+    if (was !== undefined) this.#remove({ time: was, key });
+    if (is !== undefined) this.#add({ time: is, key });
+  }
+
+  /** Lists the entries after `after`, oldest first. An empty key starts at the first entry of its time. */
+  list(after: IndexedTombstone, limit: number, done: Done<readonly IndexedTombstone[]>): void {
+    this.store.notes('place', PREFIX, nameOf(after), limit, (error, notes) => done(error, notes.map(parse)));
+  }
+
+  /** Checks an entry against its record, and corrects the index if they differ. */
+  verify(entry: IndexedTombstone, done: (isCurrent: boolean) => void): void {
+    this.replica.newest(entry.key, (record) => {
+      const time = tombstoneTime(record);
+      if (time === entry.time) return done(true);
+      this.#remove(entry);
+      if (time !== undefined) this.#add({ time, key: entry.key });
+      done(false);
+    });
+  }
+
+  /** Moves one page of an older release's entries into this index. `done` receives the next cursor, if any. */
+  migrate(after: string, done: Done<string | undefined>): void {
+    const move = ({ name: key }: MetadataEntry, moved: () => void): void =>
+      this.replica.newest(key, (record) => {
+        const time = tombstoneTime(record);
+        if (time !== undefined) this.#add({ time, key });
+        this.replica.note({ space: 'tombstone', name: key, bytes: null });
+        moved();
+      });
+    this.store.notes('tombstone', '', after, SWEEP_BATCH, (error, notes) => {
+      if (error !== null) return done(error, after);
+      forEachLimited(notes, Infinity, move, () => done(null, notes[SWEEP_BATCH - 1]?.name));
+    });
+  }
+
+  #add(entry: IndexedTombstone): void {
+    this.replica.note({ space: 'place', name: nameOf(entry), bytes: NOTHING });
+    this.onAdded(entry.time);
+  }
+
+  #remove(entry: IndexedTombstone): void {
+    this.replica.note({ space: 'place', name: nameOf(entry), bytes: null });
+  }
+}
+
+function tombstoneTime({ state, accepted }: RecordStep['before']): Micros | undefined {
+  return state?.hasValue === false ? accepted.time : undefined;
+}
+
+function nameOf({ time, key }: IndexedTombstone): string {
+  return PREFIX + time.toString(16).padStart(TIME_DIGITS, '0') + key;
+}
+
+function parse({ name }: MetadataEntry): IndexedTombstone {
+  const keyAt = PREFIX.length + TIME_DIGITS;
+  return { time: Number.parseInt(name.slice(PREFIX.length, keyAt), 16), key: name.slice(keyAt) };
+}
