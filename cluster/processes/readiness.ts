@@ -54,6 +54,7 @@ export async function awaitReady(
   child: NodeChild,
   timeoutMs = START_TIMEOUT_MS,
   until: StartupStage = 'ready',
+  onNotReady?: (reason: string | undefined) => void,
 ): Promise<StartProblem | undefined> {
   let reason = 'the node did not answer over HTTP';
   let progress = '';
@@ -65,6 +66,7 @@ export async function awaitReady(
       if (said?.pid !== child.pid) return undefined;
       if (hasReached(said, until)) return 'ready';
       reason = String(said.reason);
+      onNotReady?.(said.reason);
       progress = progressOf(said);
       return undefined;
     },

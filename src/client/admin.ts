@@ -40,6 +40,8 @@ export interface ChangePolicyOptions {
 }
 
 export interface ChangeMembersOptions {
+  /** Called repeatedly with a sentence that says what the change is waiting for, such as a node that is down. */
+  readonly onWaiting?: ((reason: string) => void) | undefined;
   /** Called repeatedly with the progress of rebalancing, from 0 to 1. */
   readonly onProgress?: ((done: number) => void) | undefined;
   /** How long to wait, in milliseconds. Default: one hour. The change continues after a timeout. */
@@ -62,7 +64,7 @@ export interface ConflictsOptions {
 }
 
 const CHANGE_POLICY: OptionNames<ChangePolicyOptions> = { onStep: true, timeoutMs: true };
-const CHANGE_MEMBERS: OptionNames<ChangeMembersOptions> = { onProgress: true, timeoutMs: true };
+const CHANGE_MEMBERS: OptionNames<ChangeMembersOptions> = { onProgress: true, onWaiting: true, timeoutMs: true };
 const CONFLICTS: OptionNames<ConflictsOptions> = { limit: true };
 const RIGHTS: OptionNames<Partial<Grants>> = { read: true, write: true, admin: true };
 
@@ -145,6 +147,7 @@ export class Admin {
       status: () => this.status(),
       ask: (nodes) => this.#readyOf(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS),
       look: () => this.#members(),
+      onWaiting: options.onWaiting,
     };
     return runMemberChange(cluster, change, timeoutMs, onProgress);
   }

@@ -5,6 +5,7 @@ import type { LayoutChange } from '../core/members/rebalance-plan.js';
 import type { MemberReport } from '../ports/admin.js';
 import type { Clock } from '../ports/clock.js';
 import { checkZonesSupported, latestReport, type Members, type NodeStatus } from './members.js';
+import { describeWait } from './member-change-wait.js';
 import { sameZones } from '../core/placement/zones.js';
 
 /** How long the request is retried: enough for a node to restart, without hanging on a cluster that has no majority. */
@@ -30,6 +31,8 @@ export interface ChangingCluster {
   /** Submits the change to one of these nodes. */
   readonly ask: (nodes: readonly NodeStatus[]) => Promise<void>;
   readonly look: () => Promise<SeenMembers>;
+  /** Receives the reason for each further attempt or poll. */
+  readonly onWaiting?: ((reason: string) => void) | undefined;
 }
 
 /** Submits the change and resolves when rebalancing has finished. See `Admin.changeMembers` for the errors. */
@@ -54,7 +57,8 @@ export async function runMemberChange(
     } else if (seen !== undefined) {
       most = Math.max(most, seen.members.left);
       onProgress?.(1 - seen.members.left / most);
-    }
+      cluster.onWaiting?.(describeWait(seen.members.nodes, seen.latest, seen.members.wanted));
+    } else cluster.onWaiting?.('Waiting for any node to report its status.');
     if (clock.monotonicMs() > beganMs + timeoutMs)
       throw seen === undefined ? progressUnknown(timeoutMs, failure) : stillRebalancing(timeoutMs);
     await pause(cluster, looks);
@@ -79,6 +83,7 @@ async function submitChange(cluster: ChangingCluster, change: LayoutChange, endM
       if (!TRANSIENT_CODES.includes(error.code)) throw failure?.definite === false ? refusedSince(error) : error;
       if (failure?.definite !== false || !error.definite) failure = error;
       if (clock.monotonicMs() >= endMs) throw failure;
+      cluster.onWaiting?.(`Waiting for a node to accept the change: ${causeOnly(error.message)}.`);
     }
     await pause(cluster, asks);
   }

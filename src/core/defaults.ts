@@ -305,6 +305,8 @@ export const TOMBSTONE_GRACE_MS = HINT_LIFETIME_MS + 3_600_000;
 
 /** How often expired entries are removed from the conflict ledger. */
 export const LEDGER_SWEEP_PERIOD_MS = 3_600_000;
+/** How long the removal of a dead node waits for other nodes that are down: longer than a restart takes. */
+export const REMOVAL_WAIT_MS = 20_000;
 /** How often a node looks for tombstones that may be collected. */
 export const COLLECT_PERIOD_MS = 60_000;
 /** Tombstones per garbage collection batch. */

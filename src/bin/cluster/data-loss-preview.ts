@@ -1,5 +1,5 @@
 /** Previews which data `fulcrum members --accept-loss` would give up if the unavailable nodes were declared lost. */
-import { lossOf } from '../../core/members/data-loss-estimate.js';
+import { hasMajoritiesWithout, lossOf } from '../../core/members/data-loss-estimate.js';
 import type { Members, Membership } from '../../index.js';
 import type { Output } from '../terminal/output.js';
 
@@ -8,9 +8,15 @@ export function printLossPreview(members: Members, placed: Membership, output: O
   const { lost, left, isProved } = lostAndSurviving(members);
   const loss = lossOf(placed, lost);
   const known = { accepted: false, lost, left, keysWithoutMajority: loss.still, keysWithoutCopy: loss.gone };
-  if (isProved && loss.still === 0)
+  if (isProved && hasMajoritiesWithout(placed, lost))
     return output.result(known, 'Every key has a majority of its replicas: there is no loss to accept.');
   const [those, these] = [lost.join(', '), left.join(', ')];
+  if (isProved && loss.still === 0)
+    return output.result(
+      known,
+      `Every key has a majority of its replicas, but membership changes need a majority of all nodes. Not voting: ${those}.`,
+      `If these nodes are permanently lost, stop them and run: npx fulcrum members --accept-loss ${lost.join(',')}`,
+    );
   output.result(
     known,
     `${share(loss.still)} of the keys are unavailable: ${those} ${lost.length === 1 ? 'is' : 'are'} not voting, and a majority is needed to find`,

@@ -5,6 +5,7 @@ import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { MemberChange, Members } from '../../index.js';
 import type { NodesOptions } from '../arguments.js';
 import { startProgress } from '../terminal/progress.js';
+import { waitNotice } from '../terminal/wait-notice.js';
 import { withAdmin } from './with-connection.js';
 import { usesClusterFile, locateCluster } from './locate-cluster.js';
 
@@ -12,9 +13,9 @@ import { usesClusterFile, locateCluster } from './locate-cluster.js';
 export async function changeMembers(title: string, change: MemberChange, options: NodesOptions): Promise<Members> {
   const progress = startProgress(title, 100, '%');
   const onProgress = (done: number): void => progress.update(Math.floor(done * 100));
-  const members = await withAdmin(options, (admin) => admin.changeMembers(change, { onProgress })).finally(() =>
-    progress.stop(),
-  );
+  const members = await withAdmin(options, (admin) =>
+    admin.changeMembers(change, { onProgress, onWaiting: waitNotice() }),
+  ).finally(() => progress.stop());
   await recordChange(change, members, options);
   return members;
 }

@@ -15,6 +15,7 @@ import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
 import { retryableRefusal } from '../../core/errors.js';
 import type { ClusterOptions } from '../arguments.js';
+import { waitNotice } from '../terminal/wait-notice.js';
 import { locateCluster } from './locate-cluster.js';
 
 interface Found {
@@ -41,7 +42,7 @@ export async function startLocalNode(
   const supervisor = runningSupervisor(cluster);
   if (supervisor === undefined) {
     const child = spawnNode(cluster, node, { withParent: false });
-    const problem = await awaitReady(child, START_TIMEOUT_MS, until);
+    const problem = await awaitReady(child, START_TIMEOUT_MS, until, notReadyNotice(node));
     if (problem !== undefined) throw retryableRefusal('UNAVAILABLE', problem.message);
     return child.pid;
   }
@@ -58,12 +59,14 @@ export async function awaitNode(
 ): Promise<number> {
   const folder = folderOf(cluster, node);
   let progress = '';
+  const onNotReady = notReadyNotice(node);
   const pid = await waitFor(
     async () => {
       const run = runningNode(folder);
       if (run === undefined) return undefined;
       const said = await readinessAt(node.http);
       progress = progressOf(said);
+      onNotReady(said?.reason);
       if (said !== undefined) onLearnt?.(said.learnt);
       return said?.pid === run.pid && hasReached(said, until) ? run.pid : undefined;
     },
@@ -75,4 +78,9 @@ export async function awaitNode(
     'UNAVAILABLE',
     withLogTail(`Node ${node.id} was not ready within ${START_TIMEOUT_MS} ms.`, folder),
   );
+}
+
+function notReadyNotice({ id }: NodeTopology): (reason: string | undefined) => void {
+  const notice = waitNotice();
+  return (reason) => notice(reason ? `Waiting for ${id}: ${reason}.` : '');
 }

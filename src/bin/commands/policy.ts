@@ -9,6 +9,7 @@ import { usesClusterFile, locateCluster } from '../cluster/locate-cluster.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { startProgress } from '../terminal/progress.js';
+import { waitNotice } from '../terminal/wait-notice.js';
 import { textTable } from '../terminal/text-table.js';
 
 const HELP_DETAILS = `
@@ -54,8 +55,13 @@ function policyOf(nodes: readonly NodeStatus[]): PolicyState {
 
 async function change(admin: Admin, wanted: Policy): Promise<PolicyStep> {
   const progress = startProgress(`policy ${wanted}`, 100, '%');
+  const onWaiting = waitNotice();
+  const onStep = ({ settledShare, waitingFor }: PolicyStep): void => {
+    progress.update(settledShare * 100);
+    onWaiting(waitingFor.length === 0 ? '' : `Waiting for ${waitingFor.join(', ')} to apply the policy.`);
+  };
   try {
-    return await admin.changePolicy(wanted, { onStep: ({ settledShare }) => progress.update(settledShare * 100) });
+    return await admin.changePolicy(wanted, { onStep });
   } finally {
     progress.stop();
   }

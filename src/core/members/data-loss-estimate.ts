@@ -17,3 +17,9 @@ export function lossOf(members: Membership, lost: readonly string[]): Loss {
     gone: ring.shareWhere((homes) => left(homes) === 0),
   };
 }
+
+/** Whether every key, including that of the membership configuration, has a majority without these nodes. */
+export function hasMajoritiesWithout(members: Membership, absent: readonly string[]): boolean {
+  const left = members.nodes.filter((node) => !absent.includes(node));
+  return left.length >= majority(members.nodes.length) && lossOf(members, absent).still === 0;
+}

@@ -2,7 +2,9 @@
  * The membership configuration and its transitions (docs/protocol.md rule 18). A voter is identified by its node id and
  * WAL id. The configuration is stored as JSON, so its property names are part of the disk format.
  */
+import { hasMajoritiesWithout } from './data-loss-estimate.js';
 import {
+  problemOnTheWay,
   withNextPhase,
   withStepCancelled,
   withCopyRestarted,
@@ -43,7 +45,7 @@ export function initialConfigOf(cluster: Omit<Layout, 'goal' | 'move'>): Members
   return { ...INITIAL_MEMBERSHIP_CONFIG, layout };
 }
 
-/** The placeholder WAL id of a node whose data was declared lost. */
+/** The placeholder WAL id of a node whose data was declared lost, or whose vote was revoked (rule 18j). */
 const LOST_WAL_ID = '0'.repeat(16);
 
 /** Returns the nodes that were declared lost and have not recovered since. */
@@ -141,7 +143,29 @@ export function withMembers(
 export function withNextStep(seats: MembershipConfig): MembershipConfig | undefined {
   const { layout, learner } = seats;
   if (layout === null || learner !== null || (layout.goal === null && layout.move === null)) return undefined;
-  return { ...seats, epoch: seats.epoch + 1, layout: withNextPhase(layout) };
+  const next = withNextPhase(layout, lostIn(seats));
+  // A new node may reuse the id of a lost node that was removed.
+  const logs = Object.entries(seats.logs).filter(([node, log]) => log !== LOST_WAL_ID || keepsKeys(next, node));
+  return { ...seats, epoch: seats.epoch + 1, logs: Object.fromEntries(logs), layout: next };
+}
+
+/**
+ * Revokes the votes of the `down` nodes, so that the removal of one of them need not wait for the others (rule 18j).
+ * They count as lost until they have recovered. Returns undefined if they block no such removal, or if a key would be
+ * without a majority now or in a later step.
+ */
+export function withVotesRevoked(seats: MembershipConfig, down: readonly string[]): MembershipConfig | undefined {
+  const { layout, learner } = seats;
+  if (layout?.goal == null) return undefined;
+  const { goal, move } = layout;
+  const before = lostIn(seats);
+  const isAwaited = (node: string): boolean =>
+    learner === null ? !before.includes(node) && move?.to.nodes.includes(node) === true : learner.node === node;
+  if (down.every((node) => goal.nodes.includes(node)) || !down.some(isAwaited)) return undefined;
+  const lost = [...before, ...down];
+  if (!hasMajoritiesWithout(layout, lost) || problemOnTheWay(layout, goal, lost) !== undefined) return undefined;
+  const logs = { ...seats.logs, ...Object.fromEntries(down.map((node) => [node, LOST_WAL_ID])) };
+  return { ...seats, epoch: seats.epoch + 1, learner: null, logs, layout: withStepCancelled(layout) };
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Plans the placement of a cluster with zones, one rebalance step at a time (docs/protocol.md rule 23). */
 import type { Membership } from '../ring.js';
-import { adjustPlacement } from '../placement/adjust-placement.js';
+import { adjustPlacement, repairPlacement } from '../placement/adjust-placement.js';
 import { copysets, copysetsNear } from '../placement/copysets.js';
 import { mergedEnds, replicasAt, type HashRanges } from '../placement/hash-ranges.js';
 import { rangesOf, tableOf, type PlacementTable } from '../placement/placement-table.js';
@@ -18,14 +18,25 @@ export function withInitialPlacement({ nodes, replicas, zones: given }: Membersh
 /**
  * Plans a placement for `to`, and returns the membership after the first step towards it. `to` may differ from `from`
  * by one node, by one replica, or in its zones.
+ *
+ * @param lost - nodes that cannot vote
  */
-export function firstPlacementStep(from: Membership, { nodes, replicas, zones }: Membership): Membership {
+export function firstPlacementStep(
+  from: Membership,
+  { nodes, replicas, zones }: Membership,
+  lost: readonly string[] = [],
+): Membership {
   if (zones === undefined) return { nodes, replicas };
   const to = { nodes, replicas, zones: zonesFor(nodes, zones) };
   const quotas = quotasOf(to);
   const planned = from.targetPlacement === undefined ? currentRanges(from) : rangesOf(from.targetPlacement, from.nodes);
   const staying = nodes.filter((node) => from.nodes.includes(node));
-  const adjusted = sameZones(staying, from.zones, zones) ? adjustPlacement(planned, quotas) : undefined;
+  // Balancing would also move live replicas of keys that have a lost one, and leave those keys without a majority.
+  const adjust =
+    staying.length < from.nodes.length && staying.some((node) => lost.includes(node))
+      ? repairPlacement
+      : adjustPlacement;
+  const adjusted = sameZones(staying, from.zones, zones) ? adjust(planned, quotas) : undefined;
   return stepTowards(from, to, tableOf(adjusted ?? copysetsNear(currentRanges(from), quotas), nodes));
 }
 

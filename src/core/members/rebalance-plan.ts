@@ -71,9 +71,9 @@ function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): b
 export function withRemovalFirst(layout: Layout, node: string, lost: readonly string[]): Layout {
   const { nodes, replicas, zones, goal, move } = layout;
   if (goal === null || !nodes.includes(node)) return layout;
-  const next = move?.to ?? nextOf(layout, goal);
+  const next = move?.to ?? nextOf(layout, goal, lost);
   if (next?.nodes.includes(node) === false || nodes.length === 1) return layout;
-  const to = firstPlacementStep(layout, { nodes: nodes.filter((one) => one !== node), replicas, zones });
+  const to = firstPlacementStep(layout, { nodes: nodes.filter((one) => one !== node), replicas, zones }, lost);
   const problem = problemOnTheWay(layout, to, lost) ?? problemOnTheWay(to, goal, lost);
   return problem === undefined ? withGoal({ ...layout, move: { to, isSettling: false } }, goal) : layout;
 }
@@ -81,10 +81,10 @@ export function withRemovalFirst(layout: Layout, node: string, lost: readonly st
 /**
  * Advances the rebalance by one phase: start the bulk copy, start the final catch-up, or switch to the new replicas.
  */
-export function withNextPhase(layout: Layout): Layout {
+export function withNextPhase(layout: Layout, lost: readonly string[] = []): Layout {
   const { move, goal } = layout;
   if (move === null) {
-    const to = goal === null ? undefined : nextOf(layout, goal);
+    const to = goal === null ? undefined : nextOf(layout, goal, lost);
     return to === undefined ? withGoal(layout, null) : { ...layout, move: { to, isSettling: false } };
   }
   if (!move.isSettling) return { ...layout, move: { ...move, isSettling: true } };
@@ -113,12 +113,19 @@ function withGoal(layout: Layout, goal: Membership | null): Layout {
 }
 
 /** Returns the membership one step closer to `goal`, or undefined if `goal` is reached. */
-function nextOf(from: Membership, goal: Membership): Membership | undefined {
-  return sameMembership(from, goal) ? nextPlacementStep(from) : firstPlacementStep(from, nextMembers(from, goal));
+function nextOf(from: Membership, goal: Membership, lost: readonly string[]): Membership | undefined {
+  return sameMembership(from, goal)
+    ? nextPlacementStep(from)
+    : firstPlacementStep(from, nextMembers(from, goal, lost), lost);
 }
 
-/** Applies one difference from `goal`: joins first, then decommissions, the replication factor and the zones. */
-function nextMembers({ nodes, replicas, zones }: Membership, goal: Membership): Membership {
+/**
+ * Applies one difference from `goal`: removals of lost nodes first, then joins, other decommissions, the replication
+ * factor and the zones.
+ */
+function nextMembers({ nodes, replicas, zones }: Membership, goal: Membership, lost: readonly string[]): Membership {
+  const dead = nodes.find((node) => lost.includes(node) && !goal.nodes.includes(node));
+  if (dead !== undefined) return { nodes: nodes.filter((node) => node !== dead), replicas, zones };
   const coming = goal.nodes.find((node) => !nodes.includes(node));
   if (coming !== undefined) {
     const isWhole = nodes.length === replicas && goal.replicas > replicas;
@@ -135,24 +142,27 @@ function nextMembers({ nodes, replicas, zones }: Membership, goal: Membership): 
 }
 
 /** Returns an error message if any step towards `goal` would leave a key without a majority of voters (rule 18b). */
-function problemOnTheWay(layout: Membership, goal: Membership, lost: readonly string[]): string | undefined {
+export function problemOnTheWay(layout: Membership, goal: Membership, lost: readonly string[]): string | undefined {
   let from = layout;
-  for (let to = nextOf(from, goal); to !== undefined; to = nextOf(from, goal)) {
+  for (let to = nextOf(from, goal, lost); to !== undefined; to = nextOf(from, goal, lost)) {
     const { arcs, nodes } = new Ring({ ...from, lost, move: { to, isSettling: true } });
     const hasVoters = arcs.every(
       ({ homes }) => homes.filter((home) => nodes.includes(home)).length >= majority(homes.length),
     );
-    if (!hasVoters) return withoutMajority(from, to);
+    if (!hasVoters) return withoutMajority(from, to, lost);
     from = to;
   }
   return undefined;
 }
 
-function withoutMajority({ nodes, replicas, zones }: Membership, to: Membership): string {
+function withoutMajority({ nodes, replicas, zones }: Membership, to: Membership, lost: readonly string[]): string {
   const copies = Math.min(nodes.length, replicas);
+  const absent = nodes.filter((node) => lost.includes(node));
   const step = sameZones(nodes, zones, { ...zones, ...to.zones })
     ? `resizing from ${nodes.length} to ${to.nodes.length} nodes`
     : 'assigning zones';
+  if (copies >= 3 && absent.length > 0)
+    return `while ${step} some keys would have no majority: first start or remove ${absent.join(', ')}`;
   return (
     `while ${step} some keys would have no majority, since each has ` +
     `${copies} ${copies === 1 ? 'replica' : 'replicas'}: moving a replica requires a replication factor of at least 3`

@@ -25,6 +25,13 @@ export function adjustPlacement(current: HashRanges, quotas: Quotas): HashRanges
   return isUsable ? groups.toRanges() : undefined;
 }
 
+/** Changes only the replica sets that have become invalid, even if the result is unbalanced. */
+export function repairPlacement(current: HashRanges, quotas: Quotas): HashRanges {
+  const groups = SlotGroups.of(current);
+  new Adjuster(groups, quotas).repair();
+  return groups.toRanges();
+}
+
 class Adjuster {
   readonly #members: readonly string[];
 

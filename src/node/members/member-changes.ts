@@ -4,7 +4,7 @@
  */
 import type { ErrorDetails } from '../../core/errors.js';
 import { usesZones, type Layout, type MemberChange } from '../../core/members/rebalance-plan.js';
-import { lossOf } from '../../core/members/data-loss-estimate.js';
+import { hasMajoritiesWithout } from '../../core/members/data-loss-estimate.js';
 import { withoutLost, withMembers, type MembershipConfig } from '../../core/members/membership-config.js';
 import type { RefusedChange } from '../../ports/admin.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
@@ -62,7 +62,14 @@ export class MemberChanges {
       return undefined;
     };
     register.change(members.seats, step, (seats, error) => {
-      if (seats === undefined) done(refused ?? changeFailure(error));
+      if (seats === undefined)
+        done(
+          refused ??
+            changeFailure(
+              error,
+              this.layout.nodes.filter((node) => !isHere(node)),
+            ),
+        );
       else members.adopt(seats, () => done(undefined));
     });
   }
@@ -105,19 +112,23 @@ export class MemberChanges {
     if (!members.votes && members.standing.phase !== 'in doubt') return members.standing.reason;
     if (!members.votes && others.length > 0)
       return `${self.node} may have lost data itself: send the request to a voting node`;
-    if (lossOf(this.layout, lost).still === 0 && members.votes)
+    if (hasMajoritiesWithout(this.layout, lost) && members.votes)
       return 'every key still has a majority without these nodes: restart or remove them instead';
     return undefined;
   }
 }
 
 /** Explains a failed change. `error` comes from writing the configuration, and is undefined if the read failed. */
-function changeFailure(error: ErrorDetails | undefined): RefusedChange {
+function changeFailure(error: ErrorDetails | undefined, absent: readonly string[]): RefusedChange {
   if (error?.definite === false)
     return { code: 'OUTCOME_UNKNOWN', reason: 'no majority confirmed the membership change' };
   const isOvertaken = error?.code === 'CONDITION_FAILED';
+  const hint =
+    absent.length === 0
+      ? ''
+      : `. Start ${absent.join(', ')}, or see "fulcrum members --accept-loss" if their disks are lost`;
   return {
     code: 'UNAVAILABLE',
-    reason: isOvertaken ? 'a concurrent membership change was committed first' : 'too few nodes have answered',
+    reason: isOvertaken ? 'a concurrent membership change was committed first' : `too few nodes have answered${hint}`,
   };
 }

@@ -8,6 +8,7 @@ import {
   lostIn,
   withNextStep,
   withVotesRestored,
+  withVotesRevoked,
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
@@ -18,6 +19,7 @@ import { forEachLimited } from '../repair/for-each-limited.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { Learner, SyncTask } from './learner.js';
 import type { MembershipRegister } from './membership-register.js';
+import { OutageTimer } from './outage-timer.js';
 import { PeerRoundRobin } from './round-robin.js';
 
 interface RebalancerDeps {
@@ -45,6 +47,7 @@ export class Rebalancer {
   /** Peers that this node has finished synchronizing with in the current step. */
   readonly #learnt = new Set<string>();
   readonly #turns = new PeerRoundRobin();
+  readonly #outage = new OutageTimer();
   #askedMs = -Infinity;
   #isLearning = false;
   #isAsking = false;
@@ -116,7 +119,7 @@ export class Rebalancer {
 
   /**
    * Whether this node has work for the range: it gains the range, loses it, or votes on it while another replica is
-   * dropped without a replacement.
+   * dropped without a live replacement.
    */
   #hasWorkFor(arc: Arc): boolean {
     const { ring, members, context } = this.#deps;
@@ -124,7 +127,8 @@ export class Rebalancer {
     const { node } = context.self;
     if (learners.includes(node) || isLeaving(arc, node)) return true;
     const isSettling = members.seats.layout?.move?.isSettling === true;
-    return isSettling && learners.length === 0 && homes.includes(node) && homes.some((home) => !ring.isMember(home));
+    const isReplaced = learners.some((learner) => !lostIn(members.seats).includes(learner));
+    return isSettling && !isReplaced && homes.includes(node) && homes.some((home) => !ring.isMember(home));
   }
 
   /**
@@ -197,8 +201,12 @@ export class Rebalancer {
    */
   #lead(): void {
     const { ring, context } = this.#deps;
+    const down = this.#outage.poll(context, this.#epoch);
     if (ring.nodes.find((node) => this.#isReachable(node)) !== context.self.node) return;
     const epoch = this.#epoch;
+    const isSupported = (peer: string): boolean => down.includes(peer) || context.links.supports(peer, 'acceptedLoss');
+    if (down.length > 0 && ring.othersThan(context.self.node).every(isSupported))
+      this.#change(epoch, (seats) => withVotesRevoked(seats, down));
     const nodes = this.#involved;
     if (!nodes.every((node) => this.#isReachable(node))) return this.#change(epoch, withVotesRestored);
     if (this.#isAsking) return;

@@ -19,7 +19,13 @@ function answersOf(cluster: TestCluster, ...asked: string[]): (RefusedChange | u
 test('a membership change is rejected without a majority', (t) => {
   const cluster = new TestCluster();
   cluster.network.isolate('n1');
-  t.deepEqual(answersOf(cluster, 'n1'), [{ code: 'UNAVAILABLE', reason: 'too few nodes have answered' }]);
+  t.deepEqual(answersOf(cluster, 'n1'), [
+    {
+      code: 'UNAVAILABLE',
+      reason:
+        'too few nodes have answered. Start n2, n3, or see "fulcrum members --accept-loss" if their disks are lost',
+    },
+  ]);
 });
 
 test('an unconfirmed membership change is reported as unknown, not as failed', (t) => {

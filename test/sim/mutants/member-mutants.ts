@@ -123,8 +123,8 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a drop without settling',
     file: 'node/members/rebalancer',
-    find: 'return isSettling && learners.length === 0',
-    by: 'return false && learners.length === 0',
+    find: 'return isSettling && !isReplaced',
+    by: 'return false && !isReplaced',
     and: [LEAVES_WITH_ALL],
   },
   {

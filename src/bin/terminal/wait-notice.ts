@@ -1,0 +1,25 @@
+/** A shorter wait needs no explanation. */
+const QUIET_MS = 3_000;
+
+/**
+ * Returns a function that a command calls repeatedly with the reason why it waits. A reason that lasts is printed once
+ * on standard error, also without a terminal. An empty reason is never printed.
+ */
+export function waitNotice(): (reason: string) => void {
+  let current = '';
+  let printAtMs = Infinity;
+  return (reason) => {
+    // A changed percentage is not a new reason.
+    const kind = reason.replaceAll(/\d+ %/g, '');
+    if (kind !== current) printAtMs = performance.now() + QUIET_MS;
+    current = kind;
+    if (reason === '' || performance.now() < printAtMs) return;
+    printAtMs = Infinity;
+    if (process.stderr.isTTY) {
+      // Replace the progress bar, which is drawn again on the next line.
+      process.stderr.cursorTo(0);
+      process.stderr.clearLine(0);
+    }
+    process.stderr.write(`${reason}\n`);
+  };
+}
