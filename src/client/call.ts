@@ -33,6 +33,8 @@ export interface AttemptChannel {
   readonly isSilent: boolean;
   /** When the node last sent a large value, which may delay its other replies. */
   readonly largeMs: number;
+  /** When part of a slow frame last arrived at either end of the connection. */
+  readonly progressMs: number;
   /** False if the node runs a release without cluster-wide scans, or is another kind of database. */
   readonly coordinatesScans: boolean;
   readonly breaker: CircuitBreaker;

@@ -151,6 +151,8 @@ export interface LinkReceiver {
   down(peer: string, reason: string): void;
   /** Returns a test of whether any request sent to the peer before this call still awaits its reply. */
   outstanding(peer: string): () => boolean;
+  /** Called repeatedly while a slow frame is moving on an outgoing link, in either direction. */
+  progressed?(from: ProcessId): void;
   /** Called for each reply on an outgoing link. */
   answered(from: ProcessId, position: number, frame: ReplyFrame): void;
   /** Called for each request on an incoming link. `respond` does nothing once that link has closed. */

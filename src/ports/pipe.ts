@@ -62,6 +62,8 @@ export interface PipeEvents {
   resolved?(): void;
   /** Called when the server or a proxy asks the client to move to a new stream. This one keeps working. */
   draining?(): void;
+  /** Called repeatedly while a slow frame is moving, in either direction. */
+  progressed?(): void;
   opened(hello: Hello): void;
   /** Called when the node sends an updated handshake, such as after a policy or membership change. */
   changed(hello: Hello): void;

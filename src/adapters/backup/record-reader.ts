@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Micros } from '../../core/register/ballot.js';
+import { nextBatchSize } from '../../core/peers/batch-size.js';
 import { Ring } from '../../core/ring.js';
 import { isAccessDenied, retryableRefusal, type FulcrumError } from '../../core/errors.js';
 import type { AdminCalls, NodeReport } from '../../ports/admin.js';
@@ -11,7 +12,7 @@ import type { BackupEntry } from './part-files.js';
 
 interface Source {
   readonly calls: AdminCalls;
-  /** How many keys to request from this node per call. The number shrinks if values are large. */
+  /** How many keys to request from this node per call. The number shrinks if values are large or the link is slow. */
   atOnce: number;
 }
 
@@ -21,7 +22,7 @@ interface Reached {
   readonly report: NodeReport;
 }
 
-const BATCH_KEYS_MAX = 256;
+const BATCH_KEYS = { min: 32, max: 256 };
 const STATUS_TIMEOUT_MS = 2_000;
 const RECORDS_TIMEOUT_MS = 30_000;
 /** How long a backup retries reading a key, for example while too few of the key's replicas are running. */
@@ -70,11 +71,12 @@ export class RecordReader {
    */
   async read(keys: readonly string[]): Promise<readonly BackupEntry[]> {
     const found = new Map<string, Uint8Array>();
-    const endMs = performance.now() + RETRY_TIMEOUT_MS;
+    let endMs = performance.now() + RETRY_TIMEOUT_MS;
     if (this.#sources.size === 0) await this.#refreshNodes();
     for (let left = keys; left.length > 0; left = keys.filter((key) => !found.has(key))) {
       const problem = await this.#readSome(left, found);
       if (problem === undefined) continue;
+      if (left.some((key) => found.has(key))) endMs = performance.now() + RETRY_TIMEOUT_MS;
       if (performance.now() > endMs) throw problem;
       this.#replicaIndex += 1;
       await pause(PAUSE_MS);
@@ -107,12 +109,14 @@ export class RecordReader {
   async #fetch(source: Source, keys: readonly string[], found: Map<string, Uint8Array>): Promise<void> {
     for (let at = 0; at < keys.length;) {
       const some = keys.slice(at, at + source.atOnce);
+      const startedMs = performance.now();
       const { records, clock, missing } = await source.calls.records(some, RECORDS_TIMEOUT_MS);
       if (records.length === 0) throw noReplicaReady(some[0]!);
       for (const [index, record] of records.entries()) found.set(some[index]!, record);
       for (const node of missing) this.onMissing?.(node);
       this.clock = Math.max(this.clock, clock);
-      source.atOnce = records.length < some.length ? records.length : Math.min(BATCH_KEYS_MAX, source.atOnce * 2);
+      const fitting = nextBatchSize(source.atOnce, performance.now() - startedMs, BATCH_KEYS);
+      source.atOnce = records.length < some.length ? records.length : Math.min(fitting, source.atOnce * 2);
       at += records.length;
     }
   }
@@ -138,7 +142,7 @@ export class RecordReader {
         .filter(({ report }) => report.ready)
         .map(({ calls, report: { node } }) => [
           node,
-          { calls, atOnce: this.#sources.get(node)?.atOnce ?? BATCH_KEYS_MAX },
+          { calls, atOnce: this.#sources.get(node)?.atOnce ?? BATCH_KEYS.max },
         ]),
     );
   }

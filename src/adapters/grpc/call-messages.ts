@@ -28,10 +28,11 @@ class DirectCallMessages implements CallMessages {
   constructor(call: FrameCall, stream: ServerHttp2Stream, events: CallMessageEvents) {
     this.#call = call;
     this.#stream = stream;
-    const messages = new MessageReader(MESSAGE_BYTES_MAX, (message) => {
+    const received = (message: Buffer): void => {
       if (this.#isPaused || this.#held.length > 0) this.#held.push(() => events.received(message));
       else events.received(message);
-    });
+    };
+    const messages = new MessageReader(MESSAGE_BYTES_MAX, received, () => events.progressed());
     this.#stream.removeAllListeners('data');
     this.#stream.on('data', (chunk: Buffer) => {
       try {

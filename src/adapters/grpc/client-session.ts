@@ -16,18 +16,22 @@ import { setRealImmediate, setRealTimer } from '../system/real-timers.js';
 import type { Timer } from '../../ports/clock.js';
 import { CodecError } from '../wire/codec-error.js';
 import { WIRE_VERSION_HEADER } from './frame-stream.js';
-import { FLOW_CONTROL_WINDOW_BYTES, KEEPALIVE_TIME_MS, MESSAGE_BYTES_MAX } from './grpc-options.js';
+import { CLIENT_KEEPALIVE, FLOW_CONTROL_WINDOW_BYTES, MESSAGE_BYTES_MAX } from './grpc-options.js';
+import { keepAlive } from './keepalive.js';
 import { MessageReader, withLength } from './message-framing.js';
 import type { DialSettings } from './tls.js';
 
 /** GOAWAY is reported no sooner than this after connecting, or a proxy that always sends it would cause a busy loop. */
 const LIFETIME_MIN_MS = 250;
+/** During a slow download, the answers to pings are queued behind the data. */
+const UNANSWERED_PINGS_MAX = 1_000;
 
 /** A call's final status, with the same `code` and `details` fields as a grpc-js ServiceError. */
-class CallEnd extends Error {
+export class CallEnd extends Error {
   constructor(
     readonly code: number,
     readonly details: string,
+    readonly trailers: IncomingHttpHeaders = {},
   ) {
     super(details);
   }
@@ -36,6 +40,8 @@ class CallEnd extends Error {
 interface GrpcClientStreamEvents {
   /** Handles one message. Throwing a CodecError ends the stream. */
   readonly received: (message: Buffer) => void;
+  /** Called repeatedly while the bytes of a slow message arrive. */
+  readonly progressed?: () => void;
   /** Called once when the stream ends, with its final gRPC status or the error that the `received` handler threw. */
   readonly ended: (why: unknown) => void;
 }
@@ -47,7 +53,6 @@ export class GrpcClientSession {
   readonly #authorization: OutgoingHttpHeaders;
   /** Set when the server's settings arrive. With TLS this means that it accepted the client certificate. */
   #isUp = false;
-  #isPinged = false;
   readonly #drainListeners = new Set<() => void>();
 
   constructor(address: string, { secure, authority, authorization }: DialSettings) {
@@ -59,14 +64,15 @@ export class GrpcClientSession {
       settings: { enablePush: false, initialWindowSize: FLOW_CONTROL_WINDOW_BYTES },
       // Disable HTTP/2's session memory limit, because nodes and clients enforce their own limits on data in flight.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
+      maxOutstandingPings: UNANSWERED_PINGS_MAX,
     });
-    const keepalive = setInterval(() => this.#ping(), KEEPALIVE_TIME_MS).unref();
     let upMs = performance.now();
     let drainTimer: Timer | undefined;
     this.#session.once('remoteSettings', () => {
       upMs = performance.now();
       this.#isUp = true;
       this.#session.setLocalWindowSize(FLOW_CONTROL_WINDOW_BYTES);
+      keepAlive(this.#session, CLIENT_KEEPALIVE);
     });
     // After a GOAWAY with an error code, Node destroys the session, which cancels the timer.
     this.#session.once('goaway', () => {
@@ -75,9 +81,12 @@ export class GrpcClientSession {
     // Session errors are handled on the individual streams.
     this.#session.on('error', () => undefined);
     this.#session.once('close', () => {
-      clearInterval(keepalive);
       drainTimer?.cancel();
     });
+  }
+
+  get isUp(): boolean {
+    return this.#isUp;
   }
 
   /** False once the connection has ended or the server has sent GOAWAY. */
@@ -92,6 +101,12 @@ export class GrpcClientSession {
   onDrain(listener: () => void): () => void {
     this.#drainListeners.add(listener);
     return () => void this.#drainListeners.delete(listener);
+  }
+
+  /** Sets whether the connection keeps the process alive, which it does by default. */
+  setReferenced(isReferenced: boolean): void {
+    if (isReferenced) this.#session.ref();
+    else this.#session.unref();
   }
 
   open(path: string, wireVersion: number, events: GrpcClientStreamEvents): GrpcClientStream {
@@ -121,14 +136,6 @@ export class GrpcClientSession {
   #drain(): void {
     if (!this.#session.destroyed) for (const listener of this.#drainListeners) listener();
   }
-
-  /** Sends a keepalive ping, which is the only way to detect a host that has disappeared. */
-  #ping(): void {
-    // A destroyed session emits `close` later, so the timer can still fire.
-    if (this.#session.destroyed) return;
-    if (this.#isPinged) this.#session.destroy(new Error('a ping was not answered'));
-    else if (this.#isUp) this.#isPinged = this.#session.ping(() => (this.#isPinged = false));
-  }
 }
 
 /** One bidirectional streaming call. The `ended` handler is responsible for closing the session. */
@@ -141,7 +148,7 @@ class GrpcClientStream {
   constructor(stream: ClientHttp2Stream, events: GrpcClientStreamEvents, lost: (reason: string) => CallEnd) {
     this.#stream = stream;
     this.#events = events;
-    const messages = new MessageReader(MESSAGE_BYTES_MAX, events.received);
+    const messages = new MessageReader(MESSAGE_BYTES_MAX, events.received, events.progressed);
     stream.on('data', (chunk: Buffer) => {
       try {
         messages.take(chunk);
@@ -154,7 +161,9 @@ class GrpcClientStream {
     for (const event of ['response', 'trailers'])
       stream.on(event, (headers: IncomingHttpHeaders) => {
         const end = endIn(headers);
-        if (end !== undefined) this.#end(end);
+        // Node can emit the trailers before the last data.
+        if (end?.code === Number(status.OK) && stream.readableLength > 0) stream.once('end', () => this.#end(end));
+        else if (end !== undefined) this.#end(end);
       });
     stream.on('error', ({ message, cause }: Error) =>
       this.#end(lost(cause instanceof Error ? cause.message : message)),
@@ -187,12 +196,10 @@ class GrpcClientStream {
   }
 }
 
-function endIn({
-  'grpc-status': code,
-  'grpc-message': details,
-  ':status': http,
-}: IncomingHttpHeaders): CallEnd | undefined {
-  if (code !== undefined) return new CallEnd(Number(code), decoded(String(details ?? 'the server ended the stream')));
+function endIn(headers: IncomingHttpHeaders): CallEnd | undefined {
+  const { 'grpc-status': code, 'grpc-message': details, ':status': http } = headers;
+  if (code !== undefined)
+    return new CallEnd(Number(code), decoded(String(details ?? 'the server ended the stream')), headers);
   if (http === undefined || Number(http) === constants.HTTP_STATUS_OK) return undefined;
   return new CallEnd(status.UNAVAILABLE, `expected a gRPC response, but received HTTP status ${String(http)}`);
 }

@@ -21,6 +21,8 @@ interface DialOptions {
   readonly hello: (bulk: boolean) => Buffer;
   /** Handles one frame. Throwing closes both streams, with the error as the reason. */
   readonly received: (frame: Buffer) => void;
+  /** Called repeatedly while the bytes of a slow message arrive. */
+  readonly progressed?: () => void;
   /** Called once if the server sends GOAWAY. The streams keep working, but should be replaced. */
   readonly draining?: () => void;
   /** Called once when the streams end, unless `close` ended them. */
@@ -73,6 +75,9 @@ export class ClientStreams {
         frames.send(proof.answer(frame));
         frames.send(hello);
         proof = undefined;
+      },
+      progressed: () => {
+        if (!this.#isClosed) this.#options.progressed?.();
       },
       ended: (why) => {
         this.#lost(why);

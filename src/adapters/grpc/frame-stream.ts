@@ -57,6 +57,8 @@ interface FrameDuplex {
 
 export interface CallMessageEvents {
   received(message: Buffer): void;
+  /** Called repeatedly while the bytes of a slow message arrive. */
+  progressed(): void;
   /** Called if the input is not a valid gRPC message. No further messages are delivered. */
   broken(why: unknown): void;
   /** Called when the client has finished sending. */

@@ -11,6 +11,7 @@ import {
 import { formatVersion } from '../../core/register/version.js';
 import type { ErrorReply } from '../../core/request.js';
 import { CodecError } from '../wire/codec-error.js';
+import type { CallEnd } from './client-session.js';
 import { OversizedMessage } from './message-framing.js';
 import { tlsProblem } from './tls.js';
 
@@ -71,8 +72,8 @@ export function refusal(code: ErrorCode, reason: string): CallStatus {
 }
 
 /** Decodes an error sent with {@link statusOf}. Returns undefined if the error came from gRPC rather than a node. */
-export function answeredError(error: ServiceError): FulcrumError | undefined {
-  const said = (name: string): unknown => error.metadata.get(`fulcrum-${name}`)[0];
+export function answeredError(error: CallEnd): FulcrumError | undefined {
+  const said = (name: string): unknown => error.trailers[`fulcrum-${name}`];
   const code = ERROR_CODES.find((one) => one === said('code'));
   if (code === undefined) return undefined;
   const [definite, retryable] = [said('definite') === 'true', said('retryable') === 'true'];

@@ -11,7 +11,14 @@ import { CodecError } from '../wire/codec-error.js';
 import { ClientStreams } from './client-streams.js';
 import { inParts, requestBytes, valueBytes } from '../wire/frame-splitting.js';
 import { PIPE_PATH } from './frame-stream.js';
-import { decodeNodeFrame, encodeClientHello, encodeEcho, encodeRequests, type Echo } from '../wire/pipe-frames.js';
+import {
+  decodeNodeFrame,
+  encodeClientHello,
+  encodeEcho,
+  encodeRequests,
+  PROGRESS_ECHO_ID,
+  type Echo,
+} from '../wire/pipe-frames.js';
 import { createDialer, type Dialer } from './tls.js';
 
 export class GrpcPipeTransport implements PipeTransport {
@@ -52,6 +59,7 @@ class GrpcPipe implements Pipe {
       received: (frame) => {
         this.#received(frame);
       },
+      progressed: () => events.progressed?.(),
       draining: () => events.draining?.(),
       closed: (reason) => {
         events.closed(reason);
@@ -101,6 +109,7 @@ class GrpcPipe implements Pipe {
     if (frame.kind === 'hello') return this.#greeted(frame.hello);
     if (!this.#isOpen) throw new CodecError('the node sent replies before its handshake');
     if (frame.kind === 'replies') this.#events.replied(frame.replies, frame.clock);
+    else if (frame.ids[0] === PROGRESS_ECHO_ID) this.#events.progressed?.();
     else this.#events.echoed(frame.ids);
   }
   /**

@@ -1,5 +1,5 @@
 /** A node's gRPC server: SDK streams, peer links, unary calls, administration, health checks and reflection. */
-import { logVerbosity, Server, setLogVerbosity, type UntypedHandleCall } from '@grpc/grpc-js';
+import { logVerbosity, setLogVerbosity, type UntypedHandleCall } from '@grpc/grpc-js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import type { ChangeSource } from '../../ports/changes.js';
 import type { NodeChaos } from '../../ports/chaos.js';
@@ -13,7 +13,7 @@ import { inspectHandler } from './admin/inspect-server.js';
 import { userHandlers } from './admin/user-server.js';
 import { RateLimitedLog } from './rate-limited-log.js';
 import { chaosHandlers } from './admin/chaos-server.js';
-import { SERVER_OPTIONS } from './grpc-options.js';
+import { createServer, keepSessionsAlive } from './server-keepalive.js';
 import { ADMIN_SERVICE, CHAOS_SERVICE, KV_SERVICE, KV_SERVICE_NAME, PEER_SERVICE } from './grpc-services.js';
 import type { FrameCall } from './frame-stream.js';
 import { AuthGuard, OPEN } from './auth-guard.js';
@@ -75,7 +75,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
 
 class RunningServer implements GrpcServer {
   readonly #options: GrpcServerOptions;
-  readonly #server = new Server(SERVER_OPTIONS);
+  readonly #server = createServer();
   readonly #health = new Health(['', KV_SERVICE_NAME]);
   readonly #pipes: PipeServer;
   readonly #guard: AuthGuard;
@@ -120,6 +120,7 @@ class RunningServer implements GrpcServer {
         else reject(new Error(`Cannot listen on ${address}: ${error.message}`, { cause: error }));
       });
     });
+    keepSessionsAlive(this.#server);
     this.#address = `${address.slice(0, address.lastIndexOf(':'))}:${port}`;
   }
 

@@ -9,7 +9,7 @@ import { CodecError } from '../wire/codec-error.js';
 import { refusal } from './grpc-errors.js';
 import { agreedWireVersion, type FrameCall } from './frame-stream.js';
 import { decodeLinkRequest, encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
-import { encodeReplyFrame, replyParts } from '../wire/link-replies.js';
+import { encodeReplyFrame, replyParts, UPLOAD_PROGRESS } from '../wire/link-replies.js';
 import { ServerProof, wrongSecretMessage } from './peer-auth.js';
 import { ServerStream } from './server-stream.js';
 import { usesZones } from '../../core/members/rebalance-plan.js';
@@ -62,6 +62,7 @@ export class InboundLinks {
         if (reason !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason });
         link = this.#greet(frame.hello, served, agreedWireVersion(call, this.options.edition.wireVersion));
       },
+      progressed: () => link?.reportProgress(),
       hasRoom: () => link?.resume(),
       closed: (reason) => {
         this.#calls.delete(served);
@@ -180,6 +181,10 @@ class InboundLink {
     if (!this.#isBackedUp) return;
     this.#small?.pauseReading();
     this.#bulk?.pauseReading();
+  }
+
+  reportProgress(): void {
+    if (!this.#isBackedUp) this.#respond(UPLOAD_PROGRESS);
   }
 
   /** Resumes reading if the reply queues have drained. */

@@ -8,7 +8,7 @@ import type { LinkReceiver } from '../../ports/peers.js';
 import { requiredLookup } from '../system/host-lookup.js';
 import { CodecError } from '../wire/codec-error.js';
 import { encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
-import { decodeLinkReply } from '../wire/link-replies.js';
+import { decodeLinkReply, UPLOAD_PROGRESS } from '../wire/link-replies.js';
 import { ClientStreams } from './client-streams.js';
 import { LINK_PATH } from './frame-stream.js';
 import type { Dialer } from './tls.js';
@@ -95,6 +95,7 @@ export class LinkConnection {
       wireVersion,
       hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, edition: UNKNOWN_SOFTWARE_VERSION }),
       received: (frame) => this.#received(frame),
+      progressed: () => this.#progressed(),
       draining: () => {
         this.#isDraining = true;
         if (this.hello !== undefined) this.#events.draining(this);
@@ -120,6 +121,7 @@ export class LinkConnection {
     const frame = decodeLinkReply(bytes);
     if (frame.kind !== 'hello') {
       if (this.hello === undefined) throw new CodecError('the peer sent a reply before its handshake');
+      if (frame.frame.kind === 'uniform' && frame.frame.to === UPLOAD_PROGRESS.to) return this.#progressed();
       return this.#options.receiver.answered(this.hello.process, frame.position, frame.frame);
     }
     this.#check(frame.hello);
@@ -130,6 +132,10 @@ export class LinkConnection {
     this.hello = frame.hello;
     this.#events.opened(this, frame.hello);
     if (this.#isDraining && !this.#isClosed) this.#events.draining(this);
+  }
+
+  #progressed(): void {
+    if (this.hello !== undefined) this.#options.receiver.progressed?.(this.hello.process);
   }
 
   #check(hello: LinkHello): void {

@@ -2,6 +2,8 @@
 import { CodecError } from '../wire/codec-error.js';
 
 const HEAD_BYTES = 5;
+/** How long input must stay incomplete before progress is reported, and the interval between reports. */
+const PROGRESS_INTERVAL_MS = 100;
 
 export class OversizedMessage extends CodecError {}
 
@@ -20,17 +22,36 @@ export class MessageReader {
   #bytes = 0;
   /** Bytes required to complete the next header or message. */
   #needed = HEAD_BYTES;
+  /** When progress is next reported. Undefined if the last chunk ended with a complete message. */
+  #progressDueMs: number | undefined;
 
-  /** Messages passed to `received` are views of the input, not copies. */
+  /**
+   * @param received - gets views of the input, not copies
+   * @param progressed - called repeatedly while the bytes of a slow message arrive
+   */
   constructor(
     private readonly maxBytes: number,
     private readonly received: (message: Buffer) => void,
+    private readonly progressed?: () => void,
   ) {}
 
   take(chunk: Buffer): void {
     this.#chunks.push(chunk);
     this.#bytes += chunk.length;
-    if (this.#bytes < this.#needed) return;
+    if (this.#bytes >= this.#needed) this.#deliver(chunk);
+    if (this.#bytes === 0) this.#progressDueMs = undefined;
+    else this.#reportProgress();
+  }
+
+  #reportProgress(): void {
+    const nowMs = performance.now();
+    this.#progressDueMs ??= nowMs + PROGRESS_INTERVAL_MS;
+    if (nowMs < this.#progressDueMs) return;
+    this.#progressDueMs = nowMs + PROGRESS_INTERVAL_MS;
+    this.progressed?.();
+  }
+
+  #deliver(chunk: Buffer): void {
     const all = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks, this.#bytes);
     let at = 0;
     while (this.#fits(all, at)) {

@@ -20,6 +20,7 @@ import {
   encodeEcho,
   encodeNodeHello,
   hasZones,
+  PROGRESS_ECHO_ID,
   type ClientHello,
   type Echo,
 } from '../wire/pipe-frames.js';
@@ -34,6 +35,8 @@ interface PipeServerOptions extends ReplyQueueDeps {
   readonly clock: Clock;
   readonly log: RateLimitedLog;
 }
+
+const UPLOAD_PROGRESS = [{ id: PROGRESS_ECHO_ID, key: '', value: new Uint8Array(0) }];
 
 export class PipeServer {
   readonly #sessions = new Map<string, ServedPipe>();
@@ -54,6 +57,9 @@ export class PipeServer {
         if (frame.kind === 'hello') session = this.#join(frame.hello, served, who as Identity, this.#agreed(call));
         else if (frame.kind === 'echo') session?.echo(frame.echoes, served);
         else session?.ask(frame.requests, sinceMs);
+      },
+      progressed: () => {
+        if (session !== undefined) served.send(encodeEcho(UPLOAD_PROGRESS));
       },
       hasRoom: () => session?.resume(),
       closed: (reason) => {

@@ -12,6 +12,8 @@ export interface ServerStreamEvents {
    * reason.
    */
   received(frame: Buffer, sinceMs: number): void;
+  /** Called repeatedly while a slow frame arrives. The sender cannot see that progress unless the server reports it. */
+  progressed(): void;
   /** Called when a backed-up stream has drained. */
   hasRoom(): void;
   /** Called once when the stream closes. */
@@ -48,6 +50,9 @@ export class ServerStream {
     this.#turns = turns;
     this.#messages = callMessages(call, {
       received: (frame) => this.#schedule((sinceMs) => this.#received(frame, sinceMs)),
+      progressed: () => {
+        if (!this.#isClosed && !this.isBackedUp) events.progressed();
+      },
       broken: (why) => this.#failed(why),
       ended: () =>
         this.#schedule(() => {

@@ -21,6 +21,12 @@ const REPLIES = 4;
 const FORWARDED = 5;
 const REPAIRED = 6;
 const AGREED = 7;
+
+/**
+ * Reports that a slow request frame is still arriving. No request has the ID 0, so a node that does not know this
+ * report only notes that the peer responds.
+ */
+export const UPLOAD_PROGRESS = { kind: 'uniform', to: 0, bulk: false, indexes: null, reply: 'same' } as const;
 /** One reply that answers all the listed requests. */
 const REPEATED = 8;
 

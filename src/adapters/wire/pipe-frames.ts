@@ -35,6 +35,12 @@ export interface ClientHello {
   readonly bulk: boolean;
 }
 
+/**
+ * The ID of the unrequested echo with which a node reports that a slow frame is still arriving. An SDK that does not
+ * know the ID takes the echo for a heartbeat reply.
+ */
+export const PROGRESS_ECHO_ID = 2 ** 31 - 1;
+
 export interface Echo {
   readonly id: number;
   readonly key: string;

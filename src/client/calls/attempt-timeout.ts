@@ -30,12 +30,15 @@ export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls:
 /**
  * Returns whether the attempt has timed out. An unresponsive node gets no extra time for large values or bursts. A
  * read's timeout restarts whenever the node sends a large value, because the reply may be queued behind such values.
+ * While a slow frame is moving, an attempt may use half of the call's remaining time, which leaves the other half for
+ * a node with a faster link.
  */
 export function isLate(
   { call, carrier, sentMs, waitLimitMs }: Attempt,
   attemptTimeoutMs: number,
   nowMs: number,
 ): boolean {
+  if (nowMs - carrier.progressMs < attemptTimeoutMs && nowMs - sentMs < call.deadlineMs - nowMs) return false;
   const isLast = call.tries >= RETRY_ATTEMPTS;
   const sinceMs = call.mutates ? sentMs : Math.max(sentMs, carrier.largeMs);
   return nowMs - sinceMs >= (carrier.isSilent && !isLast ? attemptTimeoutMs : waitLimitMs);

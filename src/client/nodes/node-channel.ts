@@ -60,6 +60,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   heldUntilMs = -Infinity;
   cutOffUntilMs = -Infinity;
   largeMs = -Infinity;
+  progressMs = -Infinity;
   coordinatesScans = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
   isPassedOver = false;
@@ -251,6 +252,10 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#open = false;
     if (!this.#stopped) this.#reopening = this.#deps.clock.setTimer(this.#pauseMs(), () => this.start());
     this.#owner.failed(this);
+  }
+
+  progressed(): void {
+    this.progressMs = this.#deps.clock.monotonicMs();
   }
 
   silent(): void {

@@ -30,6 +30,8 @@ export interface ConnectionOwner {
   /** Called when the node becomes unresponsive. Either `heardAgain` or `closed` follows. */
   silent(): void;
   heardAgain(): void;
+  /** Called repeatedly while a slow frame is moving, in either direction. */
+  progressed(): void;
   /** Called with a sample of the node's clock, taken from a reply. */
   timed(exchange: ClockExchange): void;
   /** Called when the open stream should be replaced, because the server or a proxy is draining it. */
@@ -44,6 +46,7 @@ export const NO_OWNER: ConnectionOwner = {
   closed: ignore,
   silent: ignore,
   heardAgain: ignore,
+  progressed: ignore,
   timed: ignore,
   draining: ignore,
 };
@@ -188,6 +191,11 @@ export class PipeConnection implements PipeEvents {
       this.parts.sink.replied(attempt, reply);
     }
     this.#closeIfIdle();
+  }
+
+  progressed(): void {
+    this.#noteHeard();
+    this.owner.progressed();
   }
 
   echoed(): void {

@@ -73,13 +73,15 @@ export class HintIndex {
   }
 
   /** Returns the oldest hints that the rate limit allows, and marks them as in flight. `nowMs` is monotonic. */
-  next(target: string, nowMs: number): Batch {
+  next(target: string, nowMs: number, bytesMax = Infinity): Batch {
+    let bytes = 0;
     const book = this.#targetOf(target);
     const hints: Hint[] = [];
     for (const hint of book.hints.values()) {
       if (book.sending.has(hint.key)) continue;
       const waitMs = Math.ceil(book.allowance.waitMs(1, nowMs));
-      if (waitMs > 0) return { hints, waitMs };
+      if (waitMs > 0 || bytes >= bytesMax) return { hints, waitMs };
+      bytes += costOf(hint);
       book.allowance.charge(costOf(hint));
       book.sending.set(hint.key, hint.ballot);
       hints.push(hint);

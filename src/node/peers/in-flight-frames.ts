@@ -26,6 +26,11 @@ export class InFlightFrames {
     if (awaited.isDone) this.#drop(id);
   }
 
+  /** Returns when the frame was sent, or undefined if it is not in flight. */
+  sentMs(id: number): number | undefined {
+    return this.#sent.get(id)?.awaited?.sentMs;
+  }
+
   answered(peer: string, frame: AnswerFrame): void {
     const awaited = this.#sent.get(frame.to)?.awaited;
     awaited?.deliver(peer, frame);
@@ -66,12 +71,12 @@ export class InFlightFrames {
 
   /**
    * Stops waiting for replies to frames sent more than `OPERATION_LIFETIME_MS` ago, the longest that an attempt may
-   * take (docs/protocol.md rule 14).
+   * take (docs/protocol.md rule 14). Frames with a background request that is still waiting are kept.
    */
   dropExpired(nowMs: number): void {
-    for (const [id, { sentMs }] of this.#all()) {
-      if (nowMs - sentMs < OPERATION_LIFETIME_MS) break;
-      this.#drop(id);
+    for (const [id, awaited] of this.#all()) {
+      if (nowMs - awaited.sentMs < OPERATION_LIFETIME_MS) break;
+      if (awaited.mayExpire) this.#drop(id);
     }
   }
 

@@ -1,5 +1,5 @@
 /** Estimates each peer's clock offset and round-trip time from heartbeats. */
-import { CLOCK_BOUND_MS, CLOCK_WARN_MS } from '../../core/defaults.js';
+import { CLOCK_BOUND_MS, CLOCK_WARN_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { MedianClock } from '../../core/peers/median-clock.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
@@ -28,7 +28,8 @@ export class PeerClocks {
     const [physical, monotonicMs] = [this.#clock.physicalMicros(), this.#clock.monotonicMs()];
     const roundTripMs = monotonicMs - sentMs;
     const clockOffsetMs = (peerClock - physical) / 1_000 + roundTripMs / 2;
-    this.#common.heard(peer, peerClock + roundTripMs * 500, physical, monotonicMs);
+    // A heartbeat that was queued behind a slow transfer says little about the peer's clock.
+    if (roundTripMs < TOTAL_TIMEOUT_MS) this.#common.heard(peer, peerClock + roundTripMs * 500, physical, monotonicMs);
     this.#measured.set(peer, { roundTripMs, clockOffsetMs });
     // The offset is only accurate to within half the round-trip time.
     const isOff = Math.abs(clockOffsetMs) - roundTripMs / 2 > CLOCK_WARN_MS;

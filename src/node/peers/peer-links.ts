@@ -175,6 +175,11 @@ export class PeerLinks implements LinkReceiver {
     this.#queue('repair', [target], request, sink, token);
   }
 
+  /** Returns how much longer to wait for a request sent at `sentMs`. It is 0 unless a slow link is making progress. */
+  extensionMs(id: string, sentMs: number): number {
+    return this.#peers.get(id)?.progress.extensionMs(sentMs, this.#options.clock.monotonicMs()) ?? 0;
+  }
+
   stats(): LinkStats[] {
     const nowMs = this.#options.clock.monotonicMs();
     return Array.from(this.#peers.values(), ({ id, linkUp, liveness, lastHeardMs }) => ({
@@ -244,6 +249,14 @@ export class PeerLinks implements LinkReceiver {
     return this.#sent.outstanding(id);
   }
 
+  progressed(from: ProcessId): void {
+    const peer = this.#peers.get(from.node);
+    if (peer === undefined || !this.#options.heard.isPresent(from)) return;
+    peer.lastHeardMs = this.#options.clock.monotonicMs();
+    peer.liveness.heard(this.#awakeMs());
+    peer.progress.moved(peer.lastHeardMs);
+  }
+
   answered(from: ProcessId, position: number, frame: ReplyFrame): void {
     const id = from.node;
     const peer = this.#peers.get(id);
@@ -259,6 +272,7 @@ export class PeerLinks implements LinkReceiver {
     }
     peer.liveness.heard(this.#awakeMs());
     this.#isQuiet = false;
+    peer.progress.replied(this.#sent.sentMs(frame.to) ?? peer.lastHeardMs, peer.lastHeardMs);
     this.#sent.answered(id, frame);
   }
 

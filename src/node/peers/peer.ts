@@ -1,11 +1,13 @@
 /** Connection and liveness state of one peer. */
 import { PeerLiveness } from '../../core/peers/peer-liveness.js';
+import { TransferProgress } from '../../core/peers/transfer-progress.js';
 import type { LinkEnd } from '../../ports/peers.js';
 
 export interface Peer {
   readonly id: string;
   linkUp: boolean;
   readonly liveness: PeerLiveness;
+  readonly progress: TransferProgress;
   /** Identity and startup WAL position of the peer's latest process. */
   end: LinkEnd | undefined;
   /** Whether the peer is a voter. A non-voter receives only background requests. */
@@ -23,6 +25,7 @@ export function newPeer(id: string, nowMs: number): Peer {
   return {
     id,
     liveness: new PeerLiveness(nowMs),
+    progress: new TransferProgress(),
     linkUp: false,
     end: undefined,
     votes: false,

@@ -22,6 +22,8 @@ interface Repaired {
 /** Receives replies about one key. `token` is the value that the sender passed with the request. */
 export interface ReplySink {
   onReply(token: number, from: string, reply: PeerAnswer): void;
+  /** Returns true to keep the request from expiring. Only background requests may outlive an operation. */
+  isWaiting?(): boolean;
 }
 
 export type AnswerFrame = Exclude<ReplyFrame, { readonly kind: 'heartbeat' }>;
@@ -55,6 +57,10 @@ export class PendingReplies {
 
   get isDone(): boolean {
     return this.#owing.size === 0;
+  }
+
+  get mayExpire(): boolean {
+    return !this.#sinks.some((sink) => sink.isWaiting?.() === true);
   }
 
   awaits(peer: string): boolean {
@@ -129,6 +135,7 @@ export interface FrameSink {
 /** Tracks which peers have yet to acknowledge a frame. */
 export class PendingFrameAcks {
   readonly isVote = true;
+  readonly mayExpire = true;
   readonly #owing: Set<string>;
 
   constructor(

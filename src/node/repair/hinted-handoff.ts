@@ -5,7 +5,8 @@
  */
 import { messageOf } from '../../core/errors.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { HINT_SWEEP_PERIOD_MS } from '../../core/defaults.js';
+import { HINT_BYTES_PER_SECOND, HINT_SWEEP_PERIOD_MS } from '../../core/defaults.js';
+import { nextBatchSize } from '../../core/peers/batch-size.js';
 import { HintIndex, type Hint, type StoredHint } from '../../core/repair/hints.js';
 import type { PeerStats } from '../../core/live/node-stats.js';
 import type { State } from '../../core/register/state.js';
@@ -25,6 +26,8 @@ interface HintedHandoffDeps {
 
 /** Number of hints loaded per disk read at startup. */
 const PAGE = 256;
+/** The range of the batch size, which follows the rate of the link. */
+const BATCH_BYTES = { min: 64 * 1024, max: HINT_BYTES_PER_SECOND };
 
 export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   /** Numbers of hints delivered and expired since startup. */
@@ -63,7 +66,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   drain(target: string): void {
     if (this.isStopped || this.#draining.has(target) || !this.#index.targets().includes(target)) return;
     this.#draining.add(target);
-    this.#step(target);
+    this.#step(target, BATCH_BYTES.min);
   }
 
   /** Drops all hints for a node, after its removal or during a policy change (docs/protocol.md rule 19). */
@@ -77,20 +80,22 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
     return { hints, hintBytes: bytes };
   }
 
-  #step(target: string): void {
+  #step(target: string, batchBytes: number): void {
     const { clock, links, replica } = this.parts.context;
     if (this.isStopped || !links.reachable(target)) {
       this.#draining.delete(target);
       return;
     }
-    const { hints, waitMs } = this.#index.next(target, clock.monotonicMs());
+    const startedMs = clock.monotonicMs();
+    const { hints, waitMs } = this.#index.next(target, startedMs, batchBytes);
     let failed = false;
     const next = (): void => {
+      const nextBytes = nextBatchSize(batchBytes, clock.monotonicMs() - startedMs, BATCH_BYTES);
       if (failed || (waitMs === null && hints.length === 0)) this.#draining.delete(target);
-      else if (waitMs === null) this.#step(target);
+      else if (waitMs === null) this.#step(target, nextBytes);
       else
         clock.setTimer(waitMs, () => {
-          this.#step(target);
+          this.#step(target, nextBytes);
         });
     };
     if (hints.length === 0) return next();

@@ -5,6 +5,7 @@ import type { PeerMessage } from '../../../src/core/register/peer-message.js';
 import { PeerWalPositions } from '../../../src/node/peers/peer-wal-positions.js';
 import { PeerLinks } from '../../../src/node/peers/peer-links.js';
 import type { PeerService } from '../../../src/node/peers/peer-service.js';
+import { requestFromReplica } from '../../../src/node/repair/peer-request.js';
 import type { Epochs } from '../../../src/ports/peers.js';
 import { addressesOf } from '../test-cluster.js';
 import { FakeNetwork, type FakeTransport } from '../fake-network.js';
@@ -12,6 +13,7 @@ import { RecordingSink } from '../recording-sink.js';
 import { Timeline, type VirtualClock } from '../timeline.js';
 
 const read: PeerMessage = { kind: 'read', key: 'k', known: NO_BALLOT };
+const N2 = { node: 'n2', incarnation: 'n2'.repeat(8) };
 
 interface Peer {
   readonly links: PeerLinks;
@@ -307,4 +309,34 @@ test('stopping the links leaves no timers running', async (t) => {
   await Promise.all(['n1', 'n2', 'n3'].map((id) => bench.of(id).links.stop()));
   t.is(bench.timeline.timers, 0);
   t.true(bench.of('n1').transport.stopped);
+});
+
+/** Sends a repair request to n2, and lets a minute pass in which bytes move but no frame is completed. */
+function slowRepair(): { bench: Bench; replies: unknown[] } {
+  const bench = new Bench();
+  const replies: unknown[] = [];
+  bench.cut('n2', 'n1');
+  requestFromReplica(bench.of('n1'), 'n2', read, (reply) => replies.push(reply?.kind));
+  for (let i = 0; i < 300; i += 1) {
+    bench.timeline.advance(200);
+    bench.links.progressed(N2);
+  }
+  return { bench, replies };
+}
+
+test('a repair request and its link survive while bytes move', (t) => {
+  const { bench, replies } = slowRepair();
+  t.true(bench.links.reachable('n2'));
+  t.deepEqual(bench.of('n1').warnings, []);
+  bench.links.answered(N2, 0, { kind: 'uniform', to: 1, bulk: false, indexes: null, reply: 'same' });
+  t.deepEqual(replies, ['same']);
+});
+
+test('when the bytes stop, the peer is suspected and the request fails after the usual times', (t) => {
+  const { bench, replies } = slowRepair();
+  bench.timeline.advance(1_000);
+  t.false(bench.links.reachable('n2'));
+  t.is(replies.length, 0);
+  bench.timeline.advance(4_000);
+  t.is(replies.length, 1);
 });

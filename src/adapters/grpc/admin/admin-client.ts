@@ -1,5 +1,5 @@
 /** A gRPC client for one node's Admin service (proto/admin.proto). */
-import { Client, connectivityState, status, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { FulcrumError, permanentRefusal } from '../../../core/errors.js';
 import type { MemberChange } from '../../../core/members/rebalance-plan.js';
 import type { Policy } from '../../../core/policy.js';
@@ -20,29 +20,27 @@ import type { Credentials } from '../../../ports/tls.js';
 import type { UserChange } from '../../../ports/access.js';
 import type { ValueCodec } from '../../../ports/value-codec.js';
 import { answeredError, fromGrpc } from '../grpc-errors.js';
-import { CLIENT_OPTIONS } from '../grpc-options.js';
+import { CallEnd } from '../client-session.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { createDialer } from '../tls.js';
-import { afterLookup, channelTarget } from './channel-target.js';
+import { AdminConnection } from './admin-connection.js';
+import { afterLookup } from './channel-target.js';
 import type { Membership } from '../../../core/ring.js';
 
 /** Admin methods that may change state, so a lost response leaves their outcome unknown. */
-const INDEFINITE_METHODS: readonly Method[] = ['Conflicts', 'ChangeMembers', 'ChangeUser'];
+const INDEFINITE_METHODS: readonly Method[] = ['ChangePolicy', 'Conflicts', 'ChangeMembers', 'ChangeUser'];
 
 /** Calls one node's Admin gRPC service. Failed calls reject with a FulcrumError. */
 export class AdminClient implements AdminCalls {
-  #client: Client;
-  readonly #dial: () => Client;
+  readonly #connection: AdminConnection;
   readonly #address: string;
   readonly #codec: ValueCodec;
 
   /** Connects on the first call. `codec` decodes conflict values. Without `credentials` the connection is plaintext. */
   constructor(address: string, codec: ValueCodec, credentials?: Credentials) {
-    const { credentials: channel, options } = createDialer(credentials)(address);
     this.#address = address;
     this.#codec = codec;
-    this.#dial = () => new Client(channelTarget(address), channel, { ...CLIENT_OPTIONS, ...options });
-    this.#client = this.#dial();
+    this.#connection = new AdminConnection(address, createDialer(credentials)(address));
   }
 
   async status(timeoutMs: number): Promise<NodeReport> {
@@ -60,28 +58,7 @@ export class AdminClient implements AdminCalls {
     timeoutMs: number,
     hear: (step: PolicyStep) => void = () => undefined,
   ): Promise<PolicyStep> {
-    return this.#whenResolved(() => this.#changePolicy(policy, timeoutMs, hear));
-  }
-
-  #changePolicy(policy: Policy, timeoutMs: number, hear: (step: PolicyStep) => void): Promise<PolicyStep> {
-    const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['ChangePolicy']!;
-    const deadline = Date.now() + timeoutMs;
-    const stream: ClientReadableStream<PolicyStep> = this.#connection().makeServerStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize as (bytes: Buffer) => PolicyStep,
-      { policy },
-      { deadline },
-    );
-    return new Promise((resolve, reject) => {
-      let last: PolicyStep | undefined;
-      stream.on('data', (step: PolicyStep) => {
-        last = step;
-        hear(step);
-      });
-      stream.on('error', (error: ServiceError) => reject(this.#errorOf(error, false)));
-      stream.on('end', () => (last === undefined ? reject(this.#unanswered()) : resolve(last)));
-    });
+    return this.#ask('ChangePolicy', { policy }, timeoutMs, hear);
   }
 
   async conflicts(after: string, limit: number, timeoutMs: number): Promise<ConflictPage> {
@@ -119,40 +96,26 @@ export class AdminClient implements AdminCalls {
   }
 
   close(): void {
-    this.#client.close();
+    this.#connection.close();
   }
 
-  /** Replaces a failed channel, which would otherwise reject calls during a backoff of up to two minutes. */
-  #connection(): Client {
-    if (this.#client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE) {
-      this.#client.close();
-      this.#client = this.#dial();
-    }
-    return this.#client;
-  }
-
-  #whenResolved<T>(call: () => Promise<T>): Promise<T> {
-    return afterLookup(this.#address, () => {
-      if (this.#client.getChannel().getConnectivityState(false) !== connectivityState.SHUTDOWN) return call();
-      const message = `The connection to ${this.#address} is closed. Nothing was sent.`;
-      return Promise.reject(new FulcrumError({ code: 'UNAVAILABLE', message, definite: true, retryable: false }));
-    });
-  }
-
-  #ask<T>(method: Method, request: object, timeoutMs: number): Promise<T> {
-    return this.#whenResolved(() => this.#call(method, request, timeoutMs));
-  }
-
-  #call<T>(method: Method, request: object, timeoutMs: number): Promise<T> {
+  /** Calls a method and returns its last reply. `hear` receives every reply. */
+  #ask<T>(method: Method, request: object, timeoutMs: number, hear?: (reply: T) => void): Promise<T> {
     const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE[method]!;
-    return new Promise((resolve, reject) => {
-      const answered = (error: ServiceError | null, reply: T | undefined): void => {
-        if (error === null) resolve(reply as T);
-        else reject(this.#errorOf(error, !INDEFINITE_METHODS.includes(method)));
-      };
-      const deserialize = responseDeserialize as (bytes: Buffer) => T;
-      const options = { deadline: Date.now() + timeoutMs };
-      this.#connection().makeUnaryRequest(path, requestSerialize, deserialize, request, options, answered);
+    return afterLookup(this.#address, async () => {
+      if (this.#connection.isClosed)
+        throw permanentRefusal('UNAVAILABLE', `The connection to ${this.#address} is closed. Nothing was sent.`);
+      let last: T | undefined;
+      try {
+        await this.#connection.call(path, requestSerialize(request), timeoutMs, (message) => {
+          last = responseDeserialize(message) as T;
+          hear?.(last);
+        });
+        if (last === undefined) throw method === 'ChangePolicy' ? this.#unanswered() : new Error('no reply was sent');
+        return last;
+      } catch (error) {
+        throw this.#errorOf(error, !INDEFINITE_METHODS.includes(method));
+      }
     });
   }
 
@@ -160,8 +123,9 @@ export class AdminClient implements AdminCalls {
    * Converts a gRPC error to a FulcrumError. `definite` (the call certainly changed nothing) is the fallback if the
    * node did not report the outcome.
    */
-  #errorOf(error: ServiceError, definite: boolean): FulcrumError {
-    if (error.code === status.UNIMPLEMENTED) {
+  #errorOf(error: unknown, definite: boolean): FulcrumError {
+    if (!(error instanceof CallEnd)) return fromGrpc(error, this.#address, definite);
+    if (error.code === Number(status.UNIMPLEMENTED)) {
       const message = `The node at ${this.#address} runs an older release without this call. Nothing was done. Upgrade the node.`;
       return permanentRefusal('UNAVAILABLE', message, error);
     }
@@ -197,7 +161,15 @@ function withoutEmptyZones<T extends Membership>({ zones, placement, targetPlace
   return { ...(rest as T), ...Object.fromEntries(fields.filter(([, value = []]) => Object.keys(value).length > 0)) };
 }
 
-type Method = 'Status' | 'Conflicts' | 'Records' | 'Inspect' | 'ChangeMembers' | 'Users' | 'ChangeUser';
+type Method =
+  | 'Status'
+  | 'ChangePolicy'
+  | 'Conflicts'
+  | 'Records'
+  | 'Inspect'
+  | 'ChangeMembers'
+  | 'Users'
+  | 'ChangeUser';
 
 interface SideMessage extends Omit<ReportedSide, 'value'> {
   readonly value: Buffer;
