@@ -10,6 +10,7 @@ import {
   type ComparedName,
   type PeerSelection,
 } from './load/compared-workloads.js';
+import { isStepName, STEP_NAMES, type StepName } from './load/capacity-step.js';
 import { DISTRIBUTIONS, type Distribution } from './load/key-sequence.js';
 import { MODE_DEFAULTS, modeError } from './modes.js';
 import type { Selection } from './plan.js';
@@ -52,6 +53,14 @@ export interface BenchOptions {
   readonly peers?: boolean;
   /** The stores and workloads that `peers` measures. */
   readonly compared?: PeerSelection;
+  readonly capacity?: boolean;
+  /** The key counts at which `capacity` measures. */
+  readonly sizes?: readonly number[];
+  readonly steps?: readonly StepName[] | undefined;
+  /** The folder in which `capacity` keeps its filled clusters for later runs. */
+  readonly data?: string;
+  /** The time limit of each step of `capacity`, in seconds. */
+  readonly timeout?: number;
   /** Path of another checkout to compare with this one. */
   readonly baseline?: string;
   /** How many times a comparison benchmark repeats each measurement. */
@@ -63,7 +72,7 @@ export interface BenchOptions {
 
 interface Parsed extends Omit<BenchOptions, 'selection'> {
   readonly full: boolean;
-  readonly only?: readonly (WorkloadName | ComparedName)[];
+  readonly only?: readonly (WorkloadName | ComparedName | StepName)[];
   readonly stores?: readonly string[];
   readonly distribution?: Distribution;
   readonly valueBytes?: readonly number[];
@@ -78,9 +87,10 @@ const ROUNDS_MAX = 100;
 const EXAMPLES = `
 Workloads: ${WORKLOAD_NAMES.join(', ')}.
 Workloads of --peers: ${COMPARED_NAMES.join(', ')}.
+Steps of --capacity: ${STEP_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
 Each flag from --paging to --baseline (except --chart, --deleted and --stores) selects a benchmark mode, as does --profile.
-Choose at most one mode (only --paging and --watching can be combined). A flag that the mode does not use is an error.
+Choose at most one mode (except --paging with --watching, and --capacity with --baseline). A flag that the mode does not use is an error.
 ${Object.entries(MODE_DEFAULTS).map(defaultsLine).join('\n')}
 
 Examples:
@@ -103,6 +113,7 @@ Examples:
   npm run bench -- --large-values
   npm run bench -- --peers --check-marks --markdown peers.md
   npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
+  npm run bench -- --capacity --sizes 200000 --only gets,restart --data filled --baseline ../before
   npm run bench -- --scans --keys 100000 --deleted 5000
   npm run bench -- --baseline ../before --check-marks
   npm run bench -- --profile profiles
@@ -121,7 +132,9 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
       if (flags.includes(mode) && !flags.includes(`--${name}`)) command.setOptionValue(name, value);
   }
   const { full, only: named, stores, distribution, valueBytes, concurrency, ...rest } = command.opts<Parsed>();
-  const error = modeError(flags, rest.keys) ?? workloadError(named, rest.peers === true);
+  const error =
+    modeError(flags, rest.keys) ??
+    (rest.capacity === true ? stepError(named) : workloadError(named, rest.peers === true));
   if (error !== undefined) command.error(`error: ${error}`);
   const only = named?.filter(isWorkloadName);
   if (distribution !== undefined && only !== undefined && !only.some(usesDistribution)) {
@@ -130,14 +143,21 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   return {
     ...rest,
     ...(rest.peers === true ? { compared: { stores, workloads: named?.filter(isComparedName), concurrency } } : {}),
+    ...(rest.capacity === true ? { steps: named?.filter(isStepName) } : {}),
     selection: { full, workloads: only, distribution, valueBytes, concurrency },
   };
+}
+
+function stepError(names: readonly string[] | undefined): string | undefined {
+  const other = names?.find((name) => !isStepName(name));
+  return other === undefined ? undefined : `--capacity has no step ${other}. It has ${STEP_NAMES.join(', ')}.`;
 }
 
 function workloadError(names: readonly string[] | undefined, isPeers: boolean): string | undefined {
   const known: readonly string[] = isPeers ? COMPARED_NAMES : WORKLOAD_NAMES;
   const other = names?.find((name) => !known.includes(name));
   if (other === undefined) return undefined;
+  if (isStepName(other)) return `The step ${other} needs --capacity.`;
   return isPeers
     ? `--peers has no workload ${other}. It has ${known.join(', ')}.`
     : `The workload ${other} needs --peers.`;
@@ -155,13 +175,13 @@ function explicitFlags(command: Command): string[] {
 }
 
 function bench(): Command {
-  return new Command('npm run bench --')
+  const command = new Command('npm run bench --')
     .description(
       'Benchmarks a cluster of node processes on this machine. By default, each workload runs in a closed loop and is ' +
         'compared with echo requests over the same transport, which are the upper bound on throughput.',
     )
     .option('--full', 'run every workload, distribution, value size and concurrency (about an hour)', false)
-    .option('--only <names>', 'comma-separated workloads to run', listOf(workloadName))
+    .option('--only <names>', 'comma-separated workloads or steps to run', listOf(workloadName))
     .option('--seconds <seconds>', 'duration of each measurement', number(0.1, SECONDS_MAX), 2)
     .option(
       '--concurrency <numbers>',
@@ -177,7 +197,16 @@ function bench(): Command {
     .option('--seed <number>', 'random seed for keys and values', integer(0, 2 ** 32 - 1), 1)
     .option('--check-marks', 'exit with 1 unless every performance target is met', false)
     .option('--json', 'print one JSON document on standard output', false)
-    .option('--markdown <file>', 'also write the result as Markdown')
+    .option('--markdown <file>', 'also write the result as Markdown');
+  return withModes(command)
+    .helpOption('--help', 'print this help')
+    .addHelpText('after', EXAMPLES)
+    .allowExcessArguments(false)
+    .exitOverride();
+}
+
+function withModes(command: Command): Command {
+  return command
     .option('--paging', 'compare the latency of offset and cursor pagination (also in the default run)')
     .option('--watching', 'measure the overhead of client metrics, hooks and listeners (also in the default run)')
     .option('--chart <file>', 'also write the pagination chart as SVG')
@@ -205,14 +234,14 @@ function bench(): Command {
     .option('--deleted <number>', 'with --scans: deleted keys before the first live one', integer(1, KEYS_MAX), 30_000)
     .option('--peers', 'compare Fulcrum with Redis, etcd and NATS JetStream, if installed')
     .option('--stores <names>', `with --peers: comma-separated stores (${STORE_NAMES.join(', ')})`, listOf(storeName))
+    .option('--capacity', 'measure storage and routine operations with gigabytes of data (Linux)')
     .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')
+    .option('--sizes <numbers>', 'with --capacity: key counts (default: 200000,2000000)', listOf(integer(1, KEYS_MAX)))
+    .option('--data <folder>', 'with --capacity: keep the filled clusters here, and reuse them')
+    .option('--timeout <seconds>', 'with --capacity: time limit of each step (default: 900)', number(0.01, 86_400))
     .option('--rounds <number>', 'repetitions of each measurement in a comparison', integer(1, ROUNDS_MAX), 5)
     .option('--warmup <seconds>', 'warm-up time for each cluster', number(0, SECONDS_MAX), 30)
-    .option('--profile <folder>', 'write a CPU profile of each process to this folder')
-    .helpOption('--help', 'print this help')
-    .addHelpText('after', EXAMPLES)
-    .allowExcessArguments(false)
-    .exitOverride();
+    .option('--profile <folder>', 'write a CPU profile of each process to this folder');
 }
 
 function number(least: number, most: number): (text: string) => number {
@@ -235,9 +264,9 @@ function listOf<T>(parse: (text: string) => T): (text: string) => readonly T[] {
   return (text) => [...new Set(text.split(',').map((part) => parse(part.trim())))];
 }
 
-function workloadName(text: string): WorkloadName | ComparedName {
-  if (isWorkloadName(text) || isComparedName(text)) return text;
-  const names = new Set([...WORKLOAD_NAMES, ...COMPARED_NAMES]);
+function workloadName(text: string): WorkloadName | ComparedName | StepName {
+  if (isWorkloadName(text) || isComparedName(text) || isStepName(text)) return text;
+  const names = new Set([...WORKLOAD_NAMES, ...COMPARED_NAMES, ...STEP_NAMES]);
   throw new InvalidArgumentError(`${JSON.stringify(text)} is not one of ${[...names].join(', ')}.`);
 }
 

@@ -1,11 +1,22 @@
-/** Runs a long-lived `fulcrum` server command in a child process. */
-import { spawn, type ChildProcess } from 'node:child_process';
+/** Runs a `fulcrum` command in a child process. */
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { Janitor } from '../cluster/processes/orphan-cleanup.js';
 
 const CLI = fileURLToPath(new URL('../src/bin/cli.js', import.meta.url));
 
+/** Runs a command to its end, and rejects if it fails. The command is killed if this process exits first. */
+export async function runCommand(...args: readonly string[]): Promise<void> {
+  const running = promisify(execFile)(process.execPath, [CLI, ...args]);
+  const janitor = new Janitor(undefined);
+  janitor.watch({ pid: running.child.pid!, onExit: (run) => running.child.once('exit', run) });
+  await running.finally(() => janitor.finish());
+}
+
+/** A long-lived server command. */
 export class CommandProcess implements AsyncDisposable {
   private constructor(
     /** The `address` or `url` that the command printed at startup. */

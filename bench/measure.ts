@@ -63,8 +63,21 @@ interface Reading {
   readonly cpuMicros: readonly (number | null)[];
 }
 
-function reading(processes: readonly MeasuredProcess[]): Reading {
+export function reading(processes: readonly MeasuredProcess[]): Reading {
   return { atMs: performance.now(), cpuMicros: processes.map(({ pid }) => cpuMicrosOf(pid)) };
+}
+
+export function cpuCosts(
+  processes: readonly MeasuredProcess[],
+  before: Reading,
+  after: Reading,
+  operations: number,
+): ProcessCost[] {
+  return processes.map(({ name }, index) => {
+    const [from, to] = [before.cpuMicros[index] ?? null, after.cpuMicros[index] ?? null];
+    const isKnown = from !== null && to !== null && operations > 0;
+    return { name, cpuMicrosPerOperation: isKnown ? (to - from) / operations : null };
+  });
 }
 
 function summary(
@@ -75,10 +88,6 @@ function summary(
 ): Measurement {
   const { latency } = counted;
   const seconds = (after.atMs - before.atMs) / 1_000;
-  const used = (index: number): number | null => {
-    const [from, to] = [before.cpuMicros[index] ?? null, after.cpuMicros[index] ?? null];
-    return from === null || to === null || latency.count === 0 ? null : (to - from) / latency.count;
-  };
   return {
     operations: latency.count,
     seconds,
@@ -89,7 +98,7 @@ function summary(
       p999: latency.percentileMs(99.9),
       max: latency.maxMs,
     },
-    cpu: processes.map(({ name }, index) => ({ name, cpuMicrosPerOperation: used(index) })),
+    cpu: cpuCosts(processes, before, after, latency.count),
     errors: summed([warmup, counted, rest]),
   };
 }

@@ -39,12 +39,27 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--large-values': { flags: ['--seconds', '--seed', ...CLUSTER] },
   '--scans': { flags: [...LOAD, '--deleted', '--warmup', '--markdown'] },
   '--peers': { flags: [...COMPARISON, '--stores', '--only', '--concurrency'] },
+  // --capacity accepts --baseline as an option, so its entry must come first.
+  '--capacity': {
+    flags: [
+      '--sizes',
+      '--only',
+      '--data',
+      '--timeout',
+      '--baseline',
+      '--seconds',
+      '--seed',
+      '--check-marks',
+      '--markdown',
+    ],
+  },
   '--baseline': { flags: COMPARISON, keysMax: COMPARISON_KEYS_MAX },
   '--profile': { flags: [...CASES, ...LOAD, ...CLUSTER] },
 };
 
 /** The options whose defaults differ in a mode. */
 export const MODE_DEFAULTS = {
+  '--capacity': { seconds: 10 },
   '--growth': { nodes: 9 },
   '--peers': { seconds: 0.8, rounds: 3, warmup: 15 },
   '--scans': { keys: 1_000_000, seconds: 5, warmup: 10 },

@@ -2,6 +2,8 @@
 import { writeFile } from 'node:fs/promises';
 import { CommanderError } from 'commander';
 import { parseArguments, type BenchOptions } from './arguments.js';
+import { measureCapacity } from './capacity/capacity.js';
+import { capacityTable } from './capacity/results.js';
 import type { Comparison } from './compare/compare.js';
 import { balancingLines, measureBalancing } from './measures/balancing.js';
 import { baselineLines, measureBaseline } from './measures/baseline.js';
@@ -25,6 +27,7 @@ import { measureRedisEndpoints, redisEndpointLines } from './measures/redis-endp
 import { measureSecurity, securityLines } from './measures/security.js';
 import { measureStartup, startupLines } from './measures/startup.js';
 import { markdownText, terminalText } from './report/tables.js';
+import { machineLine } from './text/number-format.js';
 
 const EXIT = { done: 0, failed: 1, usage: 2 } as const;
 
@@ -60,6 +63,7 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
   ['balancing', balancing],
   ['scans', scans],
   ['peers', peers],
+  ['capacity', capacity],
 ];
 
 async function runSelectedMode(options: BenchOptions): Promise<number> {
@@ -97,6 +101,15 @@ async function scans(options: BenchOptions): Promise<number> {
 async function peers(options: BenchOptions): Promise<number> {
   const measured = await measurePeers(options);
   return reportComparison(options, measured, peersLines(measured), 'Fulcrum compared with other stores');
+}
+
+async function capacity(options: BenchOptions): Promise<number> {
+  const measured = await measureCapacity(options);
+  const lines = [machineLine(measured.machine), '', ...capacityTable(measured.rows)];
+  printResult(options, measured, lines);
+  if (options.markdown !== undefined) await writeFile(options.markdown, `${lines.join('\n')}\n`);
+  const failing = options.checkMarks ? ['failed', 'miss', 'skipped'] : ['failed'];
+  return measured.rows.some(({ verdict }) => failing.includes(verdict)) ? EXIT.failed : EXIT.done;
 }
 
 async function growth(options: BenchOptions): Promise<number> {

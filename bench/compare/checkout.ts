@@ -3,7 +3,7 @@
  * comparison does not depend on its folder layout or wire version.
  */
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as ClusterLibrary from '../../cluster/index.js';
 import type { Guarantees } from '../load/compared-workloads.js';
@@ -20,9 +20,13 @@ export const FULCRUM_GUARANTEES: Guarantees = {
   page: 'each item linearizable',
 };
 
+export async function clusterLibraryOf(folder: string): Promise<typeof ClusterLibrary> {
+  const entry = createRequire(resolve(folder, 'package.json')).resolve('fulcrum-kv/cluster');
+  return (await import(pathToFileURL(entry).href)) as typeof ClusterLibrary;
+}
+
 export async function openCheckout(folder: string, nodes = 3, zones?: readonly string[]): Promise<Store> {
-  const entry = createRequire(join(folder, 'package.json')).resolve('fulcrum-kv/cluster');
-  const { startCluster } = (await import(pathToFileURL(entry).href)) as typeof ClusterLibrary;
+  const { startCluster } = await clusterLibraryOf(folder);
   const cluster = await startCluster({ nodes, replicas: 3, policy: 'PC/EC', ...(zones && { zones }) });
   const client = await cluster.connect();
   const get = (level: 'ONE' | 'QUORUM'): Read => ({

@@ -38,7 +38,7 @@ export function checkComparisonTargets(
   });
 }
 
-export function findRow(rows: readonly ComparedRow[], wanted: ComparedCase): ComparedRow | undefined {
+export function findRow<Row extends ComparedRow>(rows: readonly Row[], wanted: ComparedCase): Row | undefined {
   return rows.find(
     ({ side, call, concurrency }) => side === wanted.side && call === wanted.call && concurrency === wanted.concurrency,
   );

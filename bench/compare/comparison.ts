@@ -52,3 +52,15 @@ export function rowOf(one: ComparedCase, measures: readonly Measurement[]): Comp
     errors,
   };
 }
+
+/** The share of a core at which a single-threaded client counts as saturated. */
+const SATURATED_CORES = 0.85;
+
+/** Returns whether the client nearly filled a core, or used more CPU time than all servers together. */
+export function isClientBound(
+  { clientMicros, serverMicros, opsPerSecond }: ComparedRow,
+  isSingleThreaded: boolean,
+): boolean {
+  if (clientMicros === null || serverMicros === null) return false;
+  return clientMicros > serverMicros || (isSingleThreaded && (clientMicros * opsPerSecond) / 1e6 >= SATURATED_CORES);
+}

@@ -1,4 +1,4 @@
-/** Runs a three-member etcd cluster for comparison. */
+/** Runs the installed etcd with a Node.js client, for machines on which Go cannot build etcd-go. */
 import type { LoadPackage, Peer } from './peer.js';
 import { PeerServers, type ServerConfig } from './peer-servers.js';
 import type { Store } from './store.js';
@@ -43,16 +43,23 @@ export const etcd: Peer = {
 };
 
 const valueOf = (result: unknown): Buffer | null => result as Buffer | null;
-const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
+export const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
 
-async function open(load: LoadPackage): Promise<Store> {
+/** The default quota of 2 GiB is too small for large values and many keys. */
+const QUOTA_BYTES = 32 * 2 ** 30;
+
+export function etcdArguments({ name, folder, port, peerPort }: ServerConfig, all: readonly ServerConfig[]): string[] {
   const memberOf = ({ name, peerPort }: ServerConfig): string => `${name}=${urlOf(peerPort)}`;
-  const servers = await PeerServers.start(etcd.program, ({ name, folder, port, peerPort }, all) => [
-    ...['--name', name, '--data-dir', `${folder}/data`],
+  return [
+    ...['--name', name, '--data-dir', `${folder}/data`, '--quota-backend-bytes', String(QUOTA_BYTES)],
     ...['--listen-client-urls', urlOf(port), '--advertise-client-urls', urlOf(port)],
     ...['--listen-peer-urls', urlOf(peerPort), '--initial-advertise-peer-urls', urlOf(peerPort)],
     ...['--initial-cluster', all.map(memberOf).join(','), '--initial-cluster-state', 'new'],
-  ]);
+  ];
+}
+
+async function open(load: LoadPackage): Promise<Store> {
+  const servers = await PeerServers.start(etcd.program, etcdArguments);
   const { Etcd3 } = load('etcd3') as { Etcd3: new (options: { hosts: string[] }) => Client };
   const client = new Etcd3({ hosts: servers.places.map(({ port }) => urlOf(port)) });
   await servers.untilReady(() => client.put('ready').value(new Uint8Array(1)).exec());

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, closeSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { Janitor } from '../../cluster/processes/orphan-cleanup.js';
 import { randomFreePorts } from '../../cluster/processes/ports.js';
 import { waitFor } from '../../cluster/processes/wait.js';
@@ -32,7 +32,7 @@ export class PeerServers implements AsyncDisposable {
     program: string,
     argumentsOf: (place: ServerConfig, all: readonly ServerConfig[]) => string[],
   ): Promise<PeerServers> {
-    const folder = mkdtempSync(join(tmpdir(), `fulcrum-bench-${program}-`));
+    const folder = mkdtempSync(join(tmpdir(), `fulcrum-bench-${basename(program)}-`));
     const ports = await randomFreePorts(2 * SERVERS);
     const places = Array.from({ length: SERVERS }, (_, index) => {
       const name = `s${index + 1}`;

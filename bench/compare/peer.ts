@@ -30,7 +30,7 @@ export function sideNameOf({ name, client }: Peer): string {
 }
 
 /** Returns the server version, or undefined if the server is not installed. */
-export function versionOf({ program }: Peer): string | undefined {
+export function versionOf({ program }: Pick<Peer, 'program'>): string | undefined {
   const { stdout, status } = spawnSync(program, ['--version'], { encoding: 'utf8' });
   return status === 0 ? /\d+\.\d+\.\d+/.exec(stdout)?.[0] : undefined;
 }

@@ -5,9 +5,10 @@
 import { once } from 'node:events';
 import { measure } from '../measure.js';
 import { openCheckout } from './checkout.js';
+import { ETCD_GO, EtcdGo } from './etcd-go.js';
 import { installClient, sideNameOf } from './peer.js';
 import { PEERS } from './peers.js';
-import type { WorkerMessage, MeasureRequest, SideOptions } from './side.js';
+import type { LoadDriver, WorkerMessage, MeasureRequest, SideOptions } from './side.js';
 import { StoreLoad } from './store-load.js';
 import type { Store } from './store.js';
 
@@ -20,26 +21,37 @@ function sendToParent(answer: WorkerMessage): void {
   if (process.connected) process.send!(answer);
 }
 
-async function serve(options: SideOptions): Promise<void> {
+async function run(options: SideOptions): Promise<void> {
   const left = once(process, 'disconnect');
+  if (options.peer === ETCD_GO) {
+    await using etcd = await EtcdGo.start();
+    await etcd.preload(options.keys, options.seed);
+    serve(etcd);
+    await left;
+    return;
+  }
   await using store = await open(options);
   const load = new StoreLoad(store, options.keys, options.seed);
   await load.preload();
   const processes = [{ name: 'client', pid: process.pid }, ...store.servers];
-  process.on('message', ({ call, ...plan }: MeasureRequest) => {
-    measure(load.operations(call), { ...plan, processes }).then(
+  serve({ processes, measure: ({ call, ...plan }) => measure(load.operations(call), { ...plan, processes }) });
+  await left;
+}
+
+function serve(driver: LoadDriver): void {
+  process.on('message', (request: MeasureRequest) => {
+    driver.measure(request).then(
       (measured) => sendToParent({ measured }),
       (error: unknown) => sendToParent({ failed: String(error) }),
     );
   });
-  sendToParent({ processes });
-  await left;
+  sendToParent({ processes: driver.processes });
 }
 
 // Ctrl-C also reaches this process. Ignore it, and clean up when the parent disconnects.
 process.on('SIGINT', () => undefined);
 try {
-  await serve(JSON.parse(process.argv[2]!) as SideOptions);
+  await run(JSON.parse(process.argv[2]!) as SideOptions);
 } catch (error) {
   sendToParent({ failed: error instanceof Error ? error.message : String(error) });
 }

@@ -24,6 +24,13 @@ export interface MeasureRequest extends Pick<MeasurePlan, 'concurrency' | 'warmu
   readonly call: ComparedName;
 }
 
+/** A running store with its load generator. */
+export interface LoadDriver {
+  /** The client, followed by the servers. */
+  readonly processes: readonly MeasuredProcess[];
+  measure(request: MeasureRequest): Promise<Measurement>;
+}
+
 export interface WorkerMessage {
   /** The client and server processes, sent once the store is ready. */
   readonly processes?: readonly MeasuredProcess[];

@@ -3,21 +3,24 @@ import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Operations } from '../load/closed-loop.js';
 import { KeySequence } from '../load/key-sequence.js';
 import { KeySpace } from '../load/key-space.js';
-import { SCANNED_ITEMS_MAX, Values } from '../load/operations.js';
+import { SCANNED_ITEMS_MAX } from '../load/operations.js';
 import { preload } from '../load/preload.js';
+import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
 import { workloadNamed } from '../load/workloads.js';
 import { DEFAULT_VALUE_BYTES } from '../plan.js';
-import { PAGE_ITEMS, type ComparedName } from '../load/compared-workloads.js';
+import { LARGE_VALUE_BYTES, PAGE_ITEMS, type ComparedName } from '../load/compared-workloads.js';
 import type { Range, Read, Store } from './store.js';
 
 const SCAN_PAGE_ITEMS = 1_000;
+const LARGE_KEYS = 2_000;
 
 const anyResult = (): boolean => true;
 const isTrue = (result: unknown): boolean => result === true;
 
 export class StoreLoad {
   readonly #space: KeySpace;
-  readonly #values: Values;
+  readonly #values: IncompressibleValues;
+  readonly #largeValues: IncompressibleValues;
   readonly #random: SeededRandom;
   readonly #uniform: KeySequence;
   readonly #zipfian: KeySequence;
@@ -31,7 +34,8 @@ export class StoreLoad {
     seed: number,
   ) {
     this.#space = new KeySpace(keys, DEFAULT_VALUE_BYTES);
-    this.#values = new Values(DEFAULT_VALUE_BYTES, seed);
+    this.#values = new IncompressibleValues(DEFAULT_VALUE_BYTES, seed);
+    this.#largeValues = new IncompressibleValues(LARGE_VALUE_BYTES, seed);
     this.#random = new SeededRandom(seed);
     this.#uniform = new KeySequence(this.#space, 'uniform', seed);
     this.#zipfian = new KeySequence(this.#space, 'zipfian', seed);
@@ -48,8 +52,9 @@ export class StoreLoad {
     const checked = (start: () => Promise<boolean>): Operations => ({ start, isRight: isTrue });
     const workloads: Record<ComparedName, () => Operations> = {
       'put-quorum': () => writes(() => put(keys.next(), values.next())),
-      'put-new': () => writes(() => put(`new-${this.#serial++}`, values.next())),
-      'put-op-id': () => writes(() => putOnce(keys.next(), values.next(), `op-${this.#serial++}`)),
+      'put-new': () => writes(() => put(scatteredKey(this.#serial++), values.next())),
+      'put-op-id': () => writes(() => putOnce(keys.next(), values.next(), scatteredKey(this.#serial++))),
+      'put-16k': () => writes(() => put(`large-${this.#random.below(LARGE_KEYS)}`, this.#largeValues.next())),
       'get-quorum': () => this.#reads(getLinearizable!),
       'get-one': () => this.#reads(get),
       page: () => checked(() => this.#page(this.#random.below(Math.max(1, this.keys - PAGE_ITEMS)), PAGE_ITEMS)),

@@ -22,11 +22,13 @@ export interface Guarantees {
 }
 
 export const PAGE_ITEMS = 50;
+export const LARGE_VALUE_BYTES = 16_384;
 
 const WORKLOADS = {
   'put-quorum': { title: 'Overwrite', concurrency: 256, singleCaller: true, needs: 'put' },
   'put-new': { title: 'Insert', concurrency: 256, singleCaller: true, needs: 'put' },
   'put-op-id': { title: 'Idempotent put', concurrency: 256, needs: 'putOnce' },
+  'put-16k': { title: 'Put of 16 KiB', concurrency: 16, needs: 'put' },
   'get-quorum': { title: 'Linearizable get', concurrency: 256, singleCaller: true, needs: 'getLinearizable' },
   'get-one': { title: 'Get, may be stale', concurrency: 256, singleCaller: true, needs: 'get' },
   page: { title: `Page of ${PAGE_ITEMS} items`, concurrency: 16, singleCaller: true, needs: 'page' },

@@ -1,4 +1,4 @@
-/** Compares Fulcrum with Redis, etcd and NATS. Each store runs three servers and uses its standard Node.js client. */
+/** Compares Fulcrum with Redis, etcd and NATS. Each store runs three servers and one client process. */
 import { FULCRUM, FULCRUM_GUARANTEES, THIS_CHECKOUT } from '../compare/checkout.js';
 import {
   compare,
@@ -15,7 +15,8 @@ import {
   type PeerSelection,
 } from '../load/compared-workloads.js';
 import { checkComparisonTargets, findRow, type ComparisonTarget } from '../compare/comparison-targets.js';
-import type { ComparedRow } from '../compare/comparison.js';
+import { isClientBound, type ComparedRow } from '../compare/comparison.js';
+import { buildEtcdGo, ETCD_GO } from '../compare/etcd-go.js';
 import { installClient, sideNameOf, versionOf, type Peer } from '../compare/peer.js';
 import { PEERS } from '../compare/peers.js';
 
@@ -26,6 +27,8 @@ interface PeerOptions extends CompareOptions {
 export interface PeerRow extends ComparedRow {
   readonly client: string;
   readonly guarantee: string;
+  /** Whether the client limited the result, so that the servers may be faster. */
+  readonly clientBound: boolean;
 }
 
 export interface PeerComparison extends Comparison {
@@ -50,36 +53,49 @@ const target = (call: ComparedName, side: string, bound: number): ComparisonTarg
   against: { side, call },
 });
 const TARGETS = [
-  target('put-quorum', 'etcd', 8),
+  target('put-quorum', 'etcd', 3.4),
   target('put-quorum', 'NATS', 2),
   target('put-quorum', 'Redis', 0.4),
-  target('put-new', 'etcd', 5),
+  target('put-new', 'etcd', 2),
+  target('put-16k', 'etcd', 1.2),
   target('put-op-id', 'etcd', 3),
-  target('get-quorum', 'etcd', 20),
+  target('get-quorum', 'etcd', 3.9),
   target('get-one', 'Redis', 1),
-  target('page', 'etcd', 1.5),
-  target('full-scan', 'etcd', 1.5),
+  target('page', 'etcd', 1),
+  target('full-scan', 'etcd', 1),
 ];
 
-export async function measurePeers(options: PeerOptions, peers = PEERS): Promise<PeerComparison> {
+export async function measurePeers(
+  options: PeerOptions,
+  peers = PEERS,
+  buildEtcd = buildEtcdGo,
+): Promise<PeerComparison> {
   const { compared: selection = {}, keys } = options;
-  const { planned, ...found } = planStores(selection, peers);
+  const { planned, warnings, ...found } = planStores(selection, peers, buildEtcd);
   if (planned.length === 0)
     throw new Error(
-      `Nothing was measured. ${found.skipped.map(({ side, reason }) => `${side}: ${reason}.`).join(' ')}`,
+      `Nothing was measured. ${[...found.skipped.map(({ side, reason }) => `${side}: ${reason}.`), ...warnings].join(' ')}`,
     );
   const comparison = await compare(planned, [], options, keys);
   const all = comparison.rows.map((row): PeerRow => {
     const { store, client, guarantees } = planned.find(({ name }) => name === row.side)!;
     const guarantee = guarantees[COMPARED_WORKLOADS[row.call].needs]!;
-    return { ...(row.call === 'full-scan' ? perKey(row, keys) : row), side: store, client, guarantee };
+    const clientBound = isClientBound(row, row.side !== ETCD_GO);
+    return { ...(row.call === 'full-scan' ? perKey(row, keys) : row), side: store, client, guarantee, clientBound };
   });
   const rows = fastestRows(all);
   const marks = checkComparisonTargets(
     TARGETS.filter((one) => isSelected(one, selection)),
     rows,
   );
-  return { ...comparison, rows, slowerRows: all.filter((row) => !rows.includes(row)), marks, ...found };
+  return {
+    ...comparison,
+    rows,
+    slowerRows: all.filter((row) => !rows.includes(row)),
+    marks,
+    ...found,
+    warnings: [...warnings, ...comparison.warnings],
+  };
 }
 
 /** Keeps the fastest row of each store and case. A row without errors beats any row with errors. */
@@ -92,16 +108,29 @@ export function fastestRows<Row extends ComparedRow>(rows: readonly Row[]): Row[
 function planStores(
   selection: PeerSelection,
   peers: readonly Peer[],
-): Pick<PeerComparison, 'versions' | 'clients' | 'skipped'> & { readonly planned: PlannedStore[] } {
+  buildEtcd: typeof buildEtcdGo,
+): Pick<PeerComparison, 'versions' | 'clients' | 'skipped' | 'warnings'> & { readonly planned: PlannedStore[] } {
   const [versions, clients]: [Record<string, string>, Record<string, string>] = [{}, {}];
   const skipped = new Map<string, AbsentSide>();
   const planned: PlannedStore[] = [];
+  const warnings: string[] = [];
   const plan = (store: string, name: string, client: string, guarantees: Guarantees): PlannedStore => ({
     ...{ store, name, client, guarantees },
     ...{ checkout: THIS_CHECKOUT, cases: casesOf(guarantees, selection) },
   });
   if (includes(selection.stores, FULCRUM)) planned.push(plan(FULCRUM, FULCRUM, 'SDK', FULCRUM_GUARANTEES));
   for (const peer of peers.filter(({ name }) => includes(selection.stores, name))) {
+    if (peer.name === 'etcd') {
+      const built = buildEtcd();
+      if ('version' in built) {
+        versions[peer.name] = clients[ETCD_GO] = built.version;
+        planned.push({ ...plan(peer.name, ETCD_GO, 'Go', peer.guarantees), peer: ETCD_GO });
+        continue;
+      }
+      warnings.push(
+        `${built.reason}. The fallback is the installed etcd with a Node.js client, which understates etcd's speed.`,
+      );
+    }
     const side = plan(peer.name, sideNameOf(peer), peer.client, peer.guarantees);
     const found = side.cases.length === 0 ? { reason: 'it supports none of the selected workloads' } : findPeer(peer);
     if ('reason' in found) {
@@ -112,7 +141,7 @@ function planStores(
     Object.assign(clients, peer.clientPackages);
     planned.push({ ...side, peer: side.name });
   }
-  return { planned, versions, clients, skipped: [...skipped.values()] };
+  return { planned, versions, clients, warnings, skipped: [...skipped.values()] };
 }
 
 function findPeer(peer: Peer): { readonly version: string } | { readonly reason: string } {

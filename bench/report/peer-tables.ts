@@ -21,7 +21,8 @@ export function peersLines(comparison: PeerComparison): string[] {
       .join(', ');
   const about = [
     ...(Object.keys(versions).length === 0 ? [] : [`Servers: ${listed(versions)}; clients: ${listed(clients)}.`]),
-    'Each store runs three server processes on loopback, and one client process with the same load generator.',
+    'Each store runs three server processes on loopback, and one client process with the same workloads.',
+    'A result marked * is client-bound: the client nearly filled its core, or used more CPU than the servers.',
     ...skipped.map(({ side, reason }) => `SKIPPED: ${side}: ${reason}`),
   ];
   const cases = casesOf(rows);
@@ -96,7 +97,8 @@ function cellsOf(rows: readonly PeerRow[], one: Case, figure: (row: ComparedRow)
   return storesOf(rows).map((side) => {
     const row = findRow(rows, { ...one, side });
     if (row === undefined) return '-';
-    return Object.keys(row.errors).length === 0 ? figure(row) : `${figure(row)} (errors)`;
+    const text = figure(row) + (row.clientBound ? '*' : '');
+    return Object.keys(row.errors).length === 0 ? text : `${text} (errors)`;
   });
 }
 

@@ -79,6 +79,12 @@ test('--peers accepts only its own workloads and known stores', (t) => {
   t.regex(exitMessage('--stores etcd'), /does not use --stores/);
 });
 
+test('--capacity accepts only its own steps', (t) => {
+  t.regex(exitMessage('--capacity --only page'), /--capacity has no step page/);
+  t.regex(exitMessage('--only restart'), /restart needs --capacity/);
+  t.regex(exitMessage('--capacity --peers'), /cannot be combined/);
+});
+
 test("a mode's own defaults apply unless the flag is given", (t) => {
   t.like(parseArguments(['--scans', '--seconds', '2']), { keys: 1_000_000, deleted: 30_000, seconds: 2 });
   t.like(parseArguments(['--peers', '--warmup', '1']), { keys: 20_000, rounds: 3, warmup: 1 });

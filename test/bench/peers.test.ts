@@ -1,15 +1,18 @@
+import { deflateSync } from 'node:zlib';
 import test from 'ava';
 import { COMPARED_NAMES } from '../../bench/load/compared-workloads.js';
-import type { ComparedRow } from '../../bench/compare/comparison.js';
+import { isClientBound, type ComparedRow } from '../../bench/compare/comparison.js';
 import { versionOf } from '../../bench/compare/peer.js';
 import { PEERS } from '../../bench/compare/peers.js';
 import { redis } from '../../bench/compare/redis.js';
 import { StoreLoad } from '../../bench/compare/store-load.js';
 import type { Store } from '../../bench/compare/store.js';
+import { IncompressibleValues } from '../../bench/load/random-data.js';
 import { fastestRows, measurePeers } from '../../bench/measures/peers.js';
 import { peersLines } from '../../bench/report/peer-tables.js';
 
 const OPTIONS = { seconds: 0.05, rounds: 1, warmup: 0, keys: 120, seed: 1 };
+const withoutGo = (): { reason: string } => ({ reason: 'Go is not installed' });
 const missing = PEERS.filter((peer) => versionOf(peer) === undefined).map(({ program }) => program);
 const withPeers = missing.length === 0 ? test.serial : test.skip;
 
@@ -32,11 +35,16 @@ withPeers('every store runs every workload that it supports, without errors', as
   }
   const text = peersLines(compared).join('\n');
   t.regex(text, /^\| Workload +\| Callers \| +Fulcrum \| +etcd \| +Redis \| +NATS \| Fulcrum \/ etcd \|$/m);
-  t.regex(text, /^\| Page of 50 items +\| +4 \|( +[\d,]+ \|){3} +- \| +[\d.]+ \|$/m);
+  t.regex(text, /^\| Page of 50 items +\| +4 \|( +[\d,]+\*? \|){3} +- \| +[\d.]+ \|$/m);
 });
 
-withPeers('a subset has only the selected stores, workloads and targets', async (t) => {
-  const compared = await measurePeers({ ...OPTIONS, compared: { stores: ['Fulcrum', 'etcd'], workloads: ['page'] } });
+withPeers('a subset has only the selected stores, workloads and targets, also without Go', async (t) => {
+  const compared = await measurePeers(
+    { ...OPTIONS, compared: { stores: ['Fulcrum', 'etcd'], workloads: ['page'] } },
+    PEERS,
+    withoutGo,
+  );
+  t.regex(compared.warnings[0]!, /^Go is not installed\. The fallback is/);
   t.deepEqual(
     compared.rows.map(({ side, call, concurrency }) => `${side} ${call} ${concurrency}`),
     ['Fulcrum page 16', 'Fulcrum page 1', 'etcd page 16', 'etcd page 1'],
@@ -45,7 +53,7 @@ withPeers('a subset has only the selected stores, workloads and targets', async 
     compared.marks.map(({ call, ratio }) => [call, ratio !== null]),
     [['page', true]],
   );
-  t.regex(peersLines(compared).join('\n'), /^\| Page of 50 items \|( +[\d.]+ \/ [\d.]+ \|){2}$/m);
+  t.regex(peersLines(compared).join('\n'), /^\| Page of 50 items \|( +[\d.]+ \/ [\d.]+\*? \|){2}$/m);
 });
 
 test('a store that is not installed is reported as skipped, and its targets as not measured', async (t) => {
@@ -81,4 +89,20 @@ test('a page or scan that misses items counts as a wrong answer', async (t) => {
     const operations = load.operations(name);
     t.false(operations.isRight(await operations.start()), name);
   }
+});
+
+test('a result is client-bound if the client fills its only core or uses more CPU than the servers', (t) => {
+  const row = (clientMicros: number, serverMicros: number): ComparedRow => ({
+    ...{ side: 'etcd', call: 'page', concurrency: 16, opsPerSecond: 1_000, errors: {} },
+    ...{ p50Ms: 1, p99Ms: 1, clientMicros, serverMicros },
+  });
+  t.true(isClientBound(row(900, 2_000), true));
+  t.false(isClientBound(row(900, 2_000), false));
+  t.true(isClientBound(row(500, 400), false));
+  t.false(isClientBound(row(400, 500), true));
+});
+
+test('consecutive values do not compress', (t) => {
+  const values = new IncompressibleValues(100, 1);
+  t.true(deflateSync(Buffer.concat(Array.from({ length: 1_000 }, () => values.next()))).length >= 100_000);
 });

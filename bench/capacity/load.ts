@@ -1,0 +1,84 @@
+/** The loads of the capacity benchmark: a closed loop over a range of keys, and calls at a fixed rate. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SeededRandom } from '../../chaos/measure/seeded-random.js';
+import type { LocalCluster } from '../../cluster/index.js';
+import { waitUntil } from '../../cluster/processes/wait.js';
+import type { Client } from '../../src/index.js';
+import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
+import { DEFAULT_CONCURRENCY } from '../plan.js';
+import { thousands } from '../text/number-format.js';
+import type { StepContext } from '../load/capacity-step.js';
+
+export const VALUE_BYTES = 1_024;
+/** The timeout of calls that saturate the cluster. */
+export const BULK = { timeoutMs: 30_000 };
+
+const PROGRESS_MS = 15_000;
+const CALLS_PER_SECOND = 1_000;
+const PUT_SHARE = 0.2;
+const TICK_MS = 10;
+
+/** Calls `call` with 0 to `count` - 1 in a closed loop, for at most `limitMs`. Returns the number of calls. */
+export async function forEachIndex(
+  count: number,
+  call: (index: number) => Promise<unknown>,
+  limitMs = Infinity,
+): Promise<number> {
+  const deadlineMs = performance.now() + limitMs;
+  let next = 0;
+  const caller = async (): Promise<void> => {
+    while (next < count && performance.now() < deadlineMs) await call(next++);
+  };
+  const timer = setInterval(() => process.stderr.write(`  ${thousands(next)} of ${thousands(count)}\n`), PROGRESS_MS);
+  await Promise.all(Array.from({ length: DEFAULT_CONCURRENCY }, caller)).finally(() => clearInterval(timer));
+  return next;
+}
+
+export async function checkedGet(
+  client: Client,
+  index: number,
+  options: { readonly timeoutMs?: number } = {},
+): Promise<void> {
+  const { value } = await client.get(scatteredKey(index), { level: 'QUORUM', ...options });
+  if (!(value instanceof Uint8Array) || value.length !== VALUE_BYTES)
+    throw new Error(`The value of ${scatteredKey(index)} is missing or has the wrong size.`);
+}
+
+/** Waits until no node is building its Merkle trees, so that a measurement does not include startup work. */
+export async function awaitTrees(cluster: LocalCluster): Promise<void> {
+  const admin = await cluster.admin();
+  await waitUntil(async () => (await admin.status()).every(({ report }) => report?.repair.treesComplete), Infinity);
+}
+
+/** Runs `work` under an open-loop load that starts half of `seconds` earlier, and reports the calls that failed. */
+export async function underLoad(
+  client: Client,
+  { keys, seed, seconds, report }: StepContext,
+  work: () => Promise<void>,
+): Promise<void> {
+  const [random, values] = [new SeededRandom(seed), new IncompressibleValues(VALUE_BYTES, seed)];
+  let [started, finished, failed] = [0, 0, 0];
+  const call = async (index: number): Promise<void> => {
+    try {
+      if (random.unit() < PUT_SHARE) await client.put(scatteredKey(index), values.next(), { level: 'QUORUM' });
+      else await checkedGet(client, index);
+    } catch (error) {
+      if (failed++ === 0) process.stderr.write(`  first failed call: ${String(error)}\n`);
+    }
+    finished += 1;
+  };
+  const beganMs = performance.now();
+  const timer = setInterval(() => {
+    const due = ((performance.now() - beganMs) * CALLS_PER_SECOND) / 1_000;
+    for (; started < due; started += 1) void call(random.below(keys));
+  }, TICK_MS);
+  try {
+    await sleep(seconds * 500);
+    await work();
+  } finally {
+    clearInterval(timer);
+    await waitUntil(() => finished === started, Infinity);
+    report({ name: 'QUORUM calls', value: started });
+    report({ name: 'failed QUORUM calls', value: failed, atMost: 0 });
+  }
+}

@@ -1,0 +1,38 @@
+/** Checks the figures of the capacity benchmark against their targets, and formats them. */
+import { alignedTable } from '../text/aligned-table.js';
+import { thousands } from '../text/number-format.js';
+import type { Figure, StepName } from '../load/capacity-step.js';
+
+export interface CapacityRow extends Partial<Figure> {
+  readonly keys: number;
+  readonly step: StepName;
+  /** The figure's name, or the reason why the step failed or was skipped. */
+  readonly name: string;
+  readonly verdict: 'pass' | 'miss' | 'no target' | 'failed' | 'skipped';
+}
+
+export function verdictOf({ value, atLeast, atMost }: Figure): CapacityRow['verdict'] {
+  if (!Number.isFinite(value)) return 'failed';
+  if (atLeast === undefined && atMost === undefined) return 'no target';
+  return value >= (atLeast ?? -Infinity) && value <= (atMost ?? Infinity) ? 'pass' : 'miss';
+}
+
+export function capacityLine(row: CapacityRow): string {
+  const [keys, ...rest] = cellsOf(row);
+  return [`${keys} keys`, ...rest.filter((cell) => cell !== '')].join(' | ');
+}
+
+export function capacityTable(rows: readonly CapacityRow[]): string[] {
+  const titles = ['Keys', 'Step', 'Figure', 'Value', 'Target', 'Result'];
+  return alignedTable(
+    titles.map((title) => [title, title === 'Keys' || title === 'Value']),
+    rows.map(cellsOf),
+  );
+}
+
+function cellsOf({ keys, step, name, value, atLeast, atMost, verdict }: CapacityRow): string[] {
+  const target =
+    (atLeast === undefined ? '' : `at least ${atLeast}`) + (atMost === undefined ? '' : `at most ${atMost}`);
+  const shown = value?.toLocaleString('en-US', { maximumFractionDigits: value < 100 ? 2 : 0 }) ?? '';
+  return [thousands(keys), step, name.replaceAll('\n', ' '), shown, target, verdict === 'no target' ? '' : verdict];
+}

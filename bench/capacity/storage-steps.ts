@@ -1,0 +1,126 @@
+/** The capacity steps that measure storage: inserts, uncached gets and idle CPU. */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startCluster, type LocalCluster } from '../../cluster/index.js';
+import { clusterLibraryOf } from '../compare/checkout.js';
+import { EtcdGo } from '../compare/etcd-go.js';
+import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
+import { median } from '../median.js';
+import { DEFAULT_CONCURRENCY } from '../plan.js';
+import { cpuMicrosOf } from '../process-cpu.js';
+import { thousands } from '../text/number-format.js';
+import { copyCluster, readFill, writeFill } from './data-folder.js';
+import { awaitTrees, BULK, checkedGet, forEachIndex, VALUE_BYTES } from './load.js';
+import { procFields, withPeakMemory } from './node-usage.js';
+import { INSERT_RATE, secondsOf, type Figure, type StepContext } from '../load/capacity-step.js';
+
+const PUT_ATTEMPTS = 5;
+const ETCD_BATCH_KEYS = 100;
+/** A prime above any key count. Its multiples visit each index once, in an order unlike that of the inserts. */
+const STRIDE = 179_424_673;
+const DAY_MS = 86_400_000;
+/** With the default `--seconds`, the idle interval is a minute, the period of the tombstone collector. */
+const IDLE_FACTOR = 6;
+
+/** Returns how many of the last inserts count towards the insert rate at a size. */
+function timedInserts(keys: number): number {
+  return Math.min(100_000, Math.ceil(keys / 2));
+}
+
+/** Grows the data folder to `keys` keys. If time runs out, the folder stays usable with fewer keys. */
+export async function insert(context: StepContext): Promise<void> {
+  const { data, keys, seed, timeoutMs } = context;
+  const first = readFill(data).keys;
+  const figures: Figure[] = [];
+  const report = (figure: Figure): void => {
+    figures.push(figure);
+    context.report(figure);
+  };
+  await using cluster = await startCluster({ nodes: 3, folder: data });
+  const [client, values] = [await cluster.connect(), new IncompressibleValues(VALUE_BYTES, seed)];
+  let failed = 0;
+  const timesMs = [performance.now()];
+  const put = async (index: number, attempt = 1): Promise<void> => {
+    try {
+      await client.put(scatteredKey(first + index), values.next(), BULK);
+      timesMs.push(performance.now());
+    } catch (error) {
+      if (failed++ === 0) process.stderr.write(`  first failed insert: ${String(error)}\n`);
+      if (attempt === PUT_ATTEMPTS) throw error;
+      await sleep(attempt * 1_000);
+      await put(index, attempt + 1);
+    }
+  };
+  let count = 0;
+  await withPeakMemory(cluster, report, async () => {
+    count = await forEachIndex(keys - first, put, timeoutMs * 0.9 - performance.now());
+    const timed = Math.min(count, timedInserts(keys));
+    const perByte = (field: string): number =>
+      median(procFields(cluster, 'io', field)) / (count * (VALUE_BYTES + scatteredKey(0).length));
+    report({ name: INSERT_RATE, value: (timed * 1_000) / (timesMs[count]! - timesMs[count - timed]!) });
+    report({ name: 'failed inserts', value: failed, atMost: 0 });
+    report({ name: 'bytes of page cache dirtied per byte', value: perByte('write_bytes') });
+    report({ name: 'bytes written per byte', value: perByte('wchar'), atMost: 10 });
+  });
+  writeFill(data, { keys: first + count, figures });
+  if (first + count < keys) throw new Error(`Only ${thousands(first + count)} keys were inserted within --timeout.`);
+}
+
+/** Loads etcd with transactions, which is faster, and then times single inserts. */
+export async function etcd({ keys, report }: StepContext): Promise<void> {
+  await using store = await EtcdGo.start();
+  const timed = timedInserts(keys);
+  const load = { valueBytes: VALUE_BYTES, data: { batchKeys: ETCD_BATCH_KEYS } };
+  for (let left = Math.floor((keys - timed) / ETCD_BATCH_KEYS); left > 0;) {
+    process.stderr.write(`  ${thousands(left * ETCD_BATCH_KEYS)} keys left to load\n`);
+    left -= (await store.run({ ...load, call: 'put-batch', concurrency: 16, count: Math.min(left, 2_000) })).operations;
+  }
+  const measured = await store.run({ ...load, call: 'put-new', concurrency: DEFAULT_CONCURRENCY, count: timed });
+  report({ name: INSERT_RATE, value: measured.opsPerSecond });
+  report({ name: 'failed inserts', value: timed - measured.operations });
+}
+
+export async function gets(context: StepContext): Promise<void> {
+  const { data, scratch, baseline, report } = context;
+  await using cluster = await startCluster({ folder: copyCluster(data, join(scratch, 'own')) });
+  let rate = NaN;
+  await withPeakMemory(cluster, report, async () => {
+    rate = await uncachedRate(cluster, context);
+    report({ name: 'uncached gets per second', value: rate });
+  });
+  if (baseline === undefined) return;
+  await cluster.stop();
+  const library = await clusterLibraryOf(baseline);
+  await using other = await library.startCluster({ folder: copyCluster(data, join(scratch, 'baseline')) });
+  const otherRate = await uncachedRate(other, context);
+  report({ name: 'uncached gets per second, baseline', value: otherRate });
+  report({ name: 'uncached gets, relative to the baseline', value: rate / otherRate, atLeast: 3 });
+}
+
+async function uncachedRate(cluster: LocalCluster, { keys, seconds }: StepContext): Promise<number> {
+  await awaitTrees(cluster);
+  const client = await cluster.connect();
+  const beganMs = performance.now();
+  const count = await forEachIndex(keys, (index) => checkedGet(client, (index * STRIDE) % keys, BULK), seconds * 1_000);
+  return (count * 1_000) / (performance.now() - beganMs);
+}
+
+/** Uses a single node and small values, because the background work depends on the number of keys. */
+export async function idle({ keys, scratch, seconds, report }: StepContext): Promise<void> {
+  await using cluster = await startCluster({ nodes: 1, replicas: 1, folder: scratch });
+  const client = await cluster.connect();
+  await withPeakMemory(cluster, report, async () => {
+    await forEachIndex(keys, async (index) => {
+      const key = `idle-${String(index).padStart(8, '0')}`;
+      if (index % 2 === 0) return client.put(key, index, { ...BULK, ttlMs: DAY_MS });
+      await client.put(key, index, BULK);
+      return client.delete(key, BULK);
+    });
+    await client.close();
+    await sleep(seconds * 1_000);
+    const cpuSeconds = (): number => (cpuMicrosOf(cluster.nodes[0]!.pid) ?? NaN) / 1e6;
+    const before = cpuSeconds();
+    const elapsed = await secondsOf(() => sleep(IDLE_FACTOR * seconds * 1_000));
+    report({ name: 'idle CPU, % of a core', value: (100 * (cpuSeconds() - before)) / elapsed, atMost: 3 });
+  });
+}

@@ -1,0 +1,100 @@
+/** Builds bench/etcd-go, and runs its etcd servers and its load generator. */
+import { spawn, spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Writable } from 'node:stream';
+import { SeededRandom } from '../../chaos/measure/seeded-random.js';
+import { LARGE_VALUE_BYTES, type ComparedName } from '../load/compared-workloads.js';
+import { ScrambledZipfian } from '../load/zipfian.js';
+import { cpuCosts, reading, type MeasuredProcess, type Measurement } from '../measure.js';
+import { DEFAULT_CONCURRENCY, DEFAULT_VALUE_BYTES } from '../plan.js';
+import { errorCounts } from '../text/number-format.js';
+import { THIS_CHECKOUT } from './checkout.js';
+import { etcdArguments, urlOf } from './etcd.js';
+import { PeerServers } from './peer-servers.js';
+import { versionOf } from './peer.js';
+import type { LoadDriver, MeasureRequest } from './side.js';
+
+export const ETCD_GO = 'etcd (Go client)';
+
+const PROGRAM = join(THIS_CHECKOUT, 'node_modules', '.cache', 'fulcrum-bench', 'etcd-go');
+const ZIPFIAN_SAMPLES = 2 ** 17;
+
+/** The `request` of bench/etcd-go/main.go. */
+interface Request {
+  readonly call: ComparedName | 'append' | 'put-batch';
+  readonly concurrency: number;
+  readonly valueBytes: number;
+  readonly count?: number;
+  readonly measureMs?: number;
+  readonly data?: { readonly keys?: number; readonly zipfian?: readonly number[]; readonly batchKeys?: number };
+}
+
+/** Builds the program unless it is up to date. Returns etcd's version, or the reason why there is no program. */
+export function buildEtcdGo(): { readonly version: string } | { readonly reason: string } {
+  if (spawnSync('go', ['version']).status !== 0) return { reason: 'Go is not installed' };
+  process.stderr.write('building etcd with Go; the first build takes a few minutes\n');
+  const cwd = join(THIS_CHECKOUT, 'bench', 'etcd-go');
+  const built = spawnSync('go', ['build', '-buildvcs=false', '-o', PROGRAM, '.'], { cwd, encoding: 'utf8' });
+  const version = built.status === 0 ? versionOf({ program: PROGRAM }) : undefined;
+  if (version !== undefined) return { version };
+  return { reason: `Go could not build etcd (${built.stderr.trim().split('\n').at(-1)})` };
+}
+
+export class EtcdGo implements LoadDriver {
+  readonly processes: readonly MeasuredProcess[];
+  readonly #requests: Writable;
+  readonly #replies: AsyncIterator<string>;
+
+  private constructor(private readonly servers: PeerServers) {
+    const endpoints = servers.places.map(({ port }) => urlOf(port));
+    const child = spawn(PROGRAM, ['load', ...endpoints], { stdio: ['pipe', 'pipe', 'inherit'] });
+    servers.janitor.watch({ pid: child.pid!, onExit: (run) => child.once('exit', run) });
+    this.processes = [{ name: 'client', pid: child.pid! }, ...servers.processes];
+    // The end of the replies already reports that the process has exited.
+    this.#requests = child.stdin.on('error', () => undefined);
+    this.#replies = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  }
+
+  /** Starts three empty servers. Call {@link buildEtcdGo} first. */
+  static async start(): Promise<EtcdGo> {
+    const servers = await PeerServers.start(PROGRAM, (place, all) => ['server', ...etcdArguments(place, all)]);
+    for (const { port } of servers.places) {
+      await servers.untilReady(async () => {
+        const response = await fetch(`${urlOf(port)}/health`, { signal: AbortSignal.timeout(5_000) });
+        if (!response.ok) throw new Error(await response.text());
+      });
+    }
+    return new EtcdGo(servers);
+  }
+
+  async preload(keys: number, seed: number): Promise<void> {
+    const popular = new ScrambledZipfian(keys, new SeededRandom(seed));
+    const data = { keys, zipfian: Array.from({ length: ZIPFIAN_SAMPLES }, () => popular.next()) };
+    const load = { concurrency: DEFAULT_CONCURRENCY, valueBytes: DEFAULT_VALUE_BYTES };
+    const { operations, errors } = await this.run({ ...load, call: 'append', count: keys, data });
+    if (operations < keys) throw new Error(`etcd did not store every key: ${errorCounts(errors).join(', ')}`);
+  }
+
+  async measure({ call, concurrency, warmupMs, measureMs }: MeasureRequest): Promise<Measurement> {
+    const load = { call, concurrency, valueBytes: call === 'put-16k' ? LARGE_VALUE_BYTES : DEFAULT_VALUE_BYTES };
+    const errors = { ...(await this.run({ ...load, measureMs: warmupMs })).errors };
+    const measured = await this.run({ ...load, measureMs });
+    for (const [code, count] of Object.entries(measured.errors)) errors[code] = (errors[code] ?? 0) + count;
+    return { ...measured, errors };
+  }
+
+  async run(request: Request): Promise<Measurement> {
+    const before = reading(this.processes);
+    this.#requests.write(`${JSON.stringify(request)}\n`);
+    const reply = await this.#replies.next();
+    if (reply.done === true) throw new Error("etcd's load generator exited unexpectedly");
+    const result = JSON.parse(reply.value) as Omit<Measurement, 'cpu' | 'opsPerSecond'>;
+    const cpu = cpuCosts(this.processes, before, reading(this.processes), result.operations);
+    return { ...result, opsPerSecond: result.operations / result.seconds, cpu };
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.servers[Symbol.asyncDispose]();
+  }
+}
