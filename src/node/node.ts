@@ -115,6 +115,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#coordinator = new Coordinator(this.#context, this.#background.policy, this.#background);
     this.#localReads = new LocalReadFastPath(this, this.#context, this.#background.policy, this.#admission);
     this.#scans = new ScanService({
+      store,
       context: this.#context,
       epochs: () => (this.#membership.members.votes ? this.epochs : undefined),
       policy: () => this.stand.policy,
@@ -258,7 +259,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   /** Reads full records for a backup. This node must be a replica of the keys. */
   records(...args: Parameters<AdminService['records']>): void {
-    readBackupRecords(this.#executeInternal, this.#ring, ...args);
+    readBackupRecords({ execute: this.#executeInternal, ring: this.#ring, scans: this.#scans }, ...args);
   }
 
   /** Reads this node's copy of a key without contacting or repairing any replica. */

@@ -22,7 +22,7 @@ interface Reached {
   readonly report: NodeReport;
 }
 
-const BATCH_KEYS = { min: 32, max: 256 };
+const BATCH_KEYS = { min: 32, max: 1_000 };
 const STATUS_TIMEOUT_MS = 2_000;
 const RECORDS_TIMEOUT_MS = 30_000;
 /** How long a backup retries reading a key, for example while too few of the key's replicas are running. */
@@ -41,7 +41,7 @@ export class RecordReader {
   #ring = new Ring({ nodes: [], replicas: 0 });
   /** The nodes that are ready to serve backup reads, by node name. */
   #sources = new Map<string, Source>();
-  /** Selects which of a key's replicas to query. Incremented after a failure. */
+  /** Selects which of a key's replicas to query, in the order of their names. Incremented after a failure. */
   #replicaIndex = 0;
   #isClosed = false;
   /** A node's rejection of the credentials during the current refresh. */
@@ -95,7 +95,11 @@ export class RecordReader {
     const shares = new Map<Source, string[]>();
     let problem: Error | undefined;
     for (const key of keys) {
-      const homes = this.#ring.homeReplicas(key).filter((id) => this.#sources.has(id));
+      // Sorting sends neighbouring keys to the same node, which then reads them as one range.
+      const homes = this.#ring
+        .homeReplicas(key)
+        .filter((id) => this.#sources.has(id))
+        .sort();
       const source = this.#sources.get(homes[this.#replicaIndex % homes.length] ?? '');
       if (source === undefined) problem = noReplicaReady(key);
       else if (!shares.get(source)?.push(key)) shares.set(source, [key]);

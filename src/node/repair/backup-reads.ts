@@ -1,12 +1,16 @@
-/** Reads full records, including their replication metadata, for backups. It uses the normal read path. */
+/** Reads full records, including their replication metadata, for backups. */
 import { majority, type Level } from '../../core/level.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import type { ErrorReply } from '../../core/request.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import type { State } from '../../core/register/state.js';
 import type { Ring } from '../../core/ring.js';
 import type { Kv } from '../../ports/kv.js';
 import type { RecordsDone } from '../../ports/admin.js';
+import type { AgreedRecords } from '../scan/agreed-records.js';
+import type { ScanService } from '../scan/scan-service.js';
 import { forEachLimited } from './for-each-limited.js';
 import * as refusals from '../../core/refusals.js';
 
@@ -17,6 +21,12 @@ const BYTES_MAX = 2 * 1024 * 1024;
 /** Read timeout, long enough for the failure detector to notice a dead replica. */
 const TIMEOUT_MS = 2_000;
 
+interface BackupReadDeps {
+  readonly execute: Kv['execute'];
+  readonly ring: Ring;
+  readonly scans: ScanService;
+}
+
 interface FullRead {
   /** Null if the key has no value. */
   readonly record: ReplicaRecord | null;
@@ -24,10 +34,15 @@ interface FullRead {
 }
 
 /** Reads the records of `keys` in order for a backup, stopping when the reply reaches its size limit. */
-export function readBackupRecords(
-  execute: Kv['execute'],
-  ring: Ring,
+export function readBackupRecords(deps: BackupReadDeps, keys: readonly string[], done: RecordsDone): void {
+  deps.scans.agreedRecords(keys, BYTES_MAX, (agreed) => readRemaining(deps, keys, agreed, done));
+}
+
+/** Completes the result of the range reads with a normal read of each other key. */
+function readRemaining(
+  { execute, ring }: BackupReadDeps,
   keys: readonly string[],
+  agreed: AgreedRecords,
   done: RecordsDone,
 ): void {
   const found: (ReplicaRecord | null)[] = [];
@@ -39,7 +54,7 @@ export function readBackupRecords(
     // gaps.
     if (failure !== undefined || bytes > BYTES_MAX) return ended();
     const key = keys[index]!;
-    readFullRecord(execute, ring.homeReplicas(key).length, key, 'ALL', (whole) => {
+    const take = (whole: FullRead | FulcrumError): void => {
       if (whole instanceof FulcrumError) failure = whole;
       else {
         found[index] = whole.record;
@@ -48,7 +63,10 @@ export function readBackupRecords(
         for (const home of ring.homeReplicas(key)) if (!whole.answered.includes(home)) missing.add(home);
       }
       ended();
-    });
+    };
+    const known = agreed.get(key);
+    if (known === undefined) readFullRecord(execute, ring.homeReplicas(key).length, key, 'ALL', take);
+    else take({ record: backupRecord(known.record.accepted, known.record.state!), answered: known.answered });
   };
   forEachLimited([...keys.keys()], CONCURRENCY, read, () => {
     if (failure === undefined) done(null, found.slice(0, fitting(found)), [...missing]);
@@ -73,11 +91,16 @@ function readFullRecord(
       const answered = reply.receipt.replicas;
       if (value === null) return done({ record: null, answered });
       if (state === undefined) return done(new FulcrumError(refusals.notReplica().error));
-      return done({ record: { promised: accepted, accepted, state, maxOpTime: state.opTimeMax }, answered });
+      return done({ record: backupRecord(accepted, state), answered });
     }
     if (level === 'ALL') return readFullRecord(execute, replicas, key, 'QUORUM', done);
     done(new FulcrumError((reply.kind === 'value' ? tooFew(reply.receipt, replicas) : (reply as ErrorReply)).error));
   });
+}
+
+/** Omits the fields in which replicas may differ, so that an unchanged key has the same bytes in every backup. */
+function backupRecord(accepted: Ballot, state: State): ReplicaRecord {
+  return { promised: accepted, accepted, state, maxOpTime: state.opTimeMax };
 }
 
 function tooFew({ replicas: answered, missing }: ReceiptShape, replicas: number): ErrorReply {

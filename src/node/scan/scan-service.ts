@@ -6,6 +6,7 @@ import { DeletedSpans } from '../../core/scan/deleted-spans.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import type { RangeMessage } from '../../core/scan/range-rows.js';
 import type { Epochs } from '../../ports/peers.js';
+import { AgreedRecordsCall, type AgreedRecords, type AgreedRecordsDeps } from './agreed-records.js';
 import { readLocalRange } from './local-range.js';
 import { PageCall, type PageCallDeps, type PagePlan } from './page-call.js';
 import { ReplicaChooser } from './replica-choice.js';
@@ -14,11 +15,11 @@ import { ReplicaChooser } from './replica-choice.js';
 const RUNNING_PAGES_MAX = 32;
 
 export class ScanService {
-  readonly #deps: PageCallDeps;
+  readonly #deps: PageCallDeps & AgreedRecordsDeps;
   readonly #waiting: (() => void)[] = [];
   #running = 0;
 
-  constructor(deps: Omit<PageCallDeps, 'chooser' | 'spans'>) {
+  constructor(deps: Omit<PageCallDeps & AgreedRecordsDeps, 'chooser' | 'spans'>) {
     this.#deps = { ...deps, chooser: new ReplicaChooser(deps.context.ring), spans: new DeletedSpans() };
   }
 
@@ -38,6 +39,11 @@ export class ScanService {
     if (this.#running === RUNNING_PAGES_MAX) return void this.#waiting.push(() => this.#run(plan, finish));
     this.#running += 1;
     this.#run(plan, finish);
+  }
+
+  /** Finds the full records of those keys on which the replicas agree, for a backup. */
+  agreedRecords(keys: readonly string[], bytesMax: number, done: (agreed: AgreedRecords) => void): void {
+    new AgreedRecordsCall(this.#deps, keys, bytesMax, done).start();
   }
 
   /** Reads the page again if the policy changed meanwhile, because its first receipts are then outdated (rule 19). */

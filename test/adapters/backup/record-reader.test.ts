@@ -50,7 +50,7 @@ test('the batch size shrinks when a node returns partial results, and all keys a
 });
 
 test('reads fail over to another replica when a node dies', async (t) => {
-  const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id, { most: 10, lastsFor: id === 'n3' ? 2 : Infinity })]));
+  const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id, { most: 10, lastsFor: id === 'n1' ? 2 : Infinity })]));
   t.deepEqual(await read(nodes), EXPECTED);
 });
 

@@ -1,8 +1,12 @@
 import test from 'ava';
+import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
 import { POLICIES } from '../../../src/core/policy.js';
+import { OpWindow } from '../../../src/core/register/op-window.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { sameVersion } from '../../../src/core/register/version.js';
+import type { StoreEntry } from '../../../src/ports/store.js';
+import { Prng } from '../../sim/plan/prng.js';
 import { text } from '../../core/register/operations.js';
 import { isAccept } from '../fake-network.js';
 import { TestCluster } from '../test-cluster.js';
@@ -86,4 +90,60 @@ test('a backup read returns as many leading records as fit in one message', (t) 
     records.map((record) => valueOf(record)?.[0]),
     ['0', '1'],
   );
+});
+
+const SORTED = Array.from({ length: 120 }, (_, index) => `k${100 + index}`);
+
+test('a backup of uncached keys reads ranges and no single key, also while a node is down', (t) => {
+  const cluster = new TestCluster();
+  cluster.written('n1', 'model', 'v', 'ALL');
+  const stores = [...cluster.members.values()].map(({ store }) => store);
+  const keys = Array.from({ length: 2_400 }, (_, index) => `k${1_000 + index}`);
+  for (const { records } of stores) for (const key of keys) records.set(key, records.get('model')!);
+  const check = (some: readonly string[], down: readonly string[]): void => {
+    const { records, missing } = recordsOf(cluster, 'n1', some);
+    t.deepEqual([records.map(valueOf), missing], [some.map(() => 'v'), down]);
+    t.is(stores.flatMap(({ reads }) => reads.flat()).filter((key) => key.startsWith('k')).length, 0);
+  };
+  check(keys.slice(0, 1_200), []);
+  cluster.network.isolate('n3');
+  for (let ms = 0; ms < 5_000; ms += 50) cluster.timeline.advance(50);
+  check(keys.slice(1_200), ['n3']);
+});
+
+test('range reads give a backup the same records as single reads, with deletes, TTLs and stale replicas', (t) => {
+  for (let seed = 0; seed < 8; seed += 1) {
+    const random = new Prng(seed, 'backup reads');
+    const nodes = ['n1', 'n2', 'n3', ...(seed < 4 ? [] : ['n4', 'n5'])];
+    const cluster = new TestCluster({ nodes, policy: POLICIES[seed % 4]! });
+    const keys = SORTED.filter((key) => cluster.homes(key).includes('n1'));
+    for (const key of [...keys, ...keys].filter(() => random.chance(0.7))) {
+      const [via, ...others] = cluster.homes(key);
+      const stale = random.chance(0.25) ? random.pick(others) : undefined;
+      cluster.network.passes = ({ to }) => to !== stale;
+      const ttlMs = random.pick([0, 40, 3_600_000]);
+      cluster.mutated(
+        random.chance(0.2) ? cluster.delete(via!, key) : cluster.put(via!, key, random.hex64(), { ttlMs }),
+      );
+    }
+    cluster.network.passes = () => true;
+    cluster.timeline.advance(100);
+    // Some records of a real store have no operation window in a range read.
+    const { store } = cluster.of('n1');
+    const range = store.range.bind(store);
+    const strip = ({ key, record }: StoreEntry, at: number): StoreEntry => ({
+      key,
+      record: at % 2 === 0 ? record : { ...record, state: record.state?.with({ window: OpWindow.EMPTY }) ?? null },
+    });
+    store.range = (bounds, limit, done) =>
+      range(bounds, limit, (error, page) => done(error, { ...page, entries: page.entries.map(strip) }));
+    const read = (order: readonly string[]) =>
+      recordsOf(cluster, 'n1', order).records.map(
+        (record) => record && Buffer.from(encodeRecord(record)).toString('hex'),
+      );
+    const ranged = read(keys);
+    t.true(ranged.filter((record) => record !== null).length > 10);
+    // Keys in descending order span no range, so each is read by itself.
+    t.deepEqual(ranged, read(keys.toReversed()).reverse(), `seed ${seed}`);
+  }
 });
