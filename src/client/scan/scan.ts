@@ -7,6 +7,7 @@ import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { signalOf, checkLevel, checkTimeout, type Settings } from '../calls/settings.js';
 import type { CallOptions } from '../calls/options.js';
 import { Cursors } from './cursors.js';
+import { flattenPages } from './flatten-pages.js';
 import {
   offsetOf,
   pageItems,
@@ -69,7 +70,7 @@ export class Scanner {
       level: options.level,
       cursor: options.cursor || undefined,
     });
-    return this.#scan(rest, level, scanItems(options), this.#bounds(options));
+    return flattenPages(this.#pages(rest, level, scanItems(options), this.#bounds(options)));
   }
 
   /** Returns the part of the range that follows the cursor, and the level at which to read it. */
@@ -80,12 +81,12 @@ export class Scanner {
     return { rest: restAfter(range, position), level };
   }
 
-  async *#scan(
+  async *#pages(
     range: KeyRange,
     level: Level,
     limit: number,
     bounds: Bounds,
-  ): AsyncGenerator<ScanItem, void, undefined> {
+  ): AsyncGenerator<readonly ScanItem[], void, undefined> {
     let [rest, left, size] = [range, limit, SCAN_FIRST_ITEMS];
     const read = (): Promise<ReadPage> => {
       const plan = { range: rest, anchor: range.from, level, items: Math.min(left, size), enough: 1, skip: 0 };
@@ -109,7 +110,7 @@ export class Scanner {
       next = hasMore && prefetches && !isFirst ? new Prefetch(this.parts.engine, read()) : undefined;
       // Let the request leave before the caller's loop occupies the event loop.
       if (next !== undefined) await new Promise<void>((resolve) => this.parts.clock.defer(resolve));
-      for (const item of page.decode()) yield item;
+      yield page.decode();
       if (!hasMore) return;
     }
   }

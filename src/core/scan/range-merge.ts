@@ -45,6 +45,9 @@ interface MergeRules {
 export function mergeListings(listings: readonly Listing[], rules: MergeRules): MergedRange {
   const { range } = rules;
   const through = commonEnd(listings, range);
+  const [first] = listings;
+  if (first?.through === through && listings.every(({ rows }) => rows === first.rows))
+    return { rows: mergeIdentical(listings, rules), through };
   const next = listings.map(() => 0);
   const rows: MergedRow[] = [];
   for (;;) {
@@ -53,6 +56,25 @@ export function mergeListings(listings: readonly Listing[], rules: MergeRules): 
     const merged = takeKey(listings, next, key, rules);
     if (merged !== undefined) rows.push(merged);
   }
+}
+
+/** Merges listings that share one array of rows, as they do after their digests matched. */
+function mergeIdentical(listings: readonly Listing[], { level, homesOf }: MergeRules): MergedRow[] {
+  const sets = new Map<readonly string[], { readonly answered: number; readonly isAgreed: boolean }>();
+  const merged: MergedRow[] = [];
+  for (const row of listings[0]!.rows) {
+    const homes = homesOf(row.key);
+    let set = sets.get(homes);
+    if (set === undefined) {
+      let answered = 0;
+      for (const { node } of listings) if (homes.includes(node)) answered |= 1 << homes.indexOf(node);
+      sets.set(homes, (set = { answered, isAgreed: countBits(answered) >= requiredReplicas(level, homes.length) }));
+    }
+    const { answered, isAgreed } = set;
+    const status = isAgreed ? row.status : 'differs';
+    if (answered !== 0) merged.push({ row, homes, status, content: row.content, holding: answered, answered });
+  }
+  return merged;
 }
 
 function commonEnd(listings: readonly Listing[], range: KeyRange): string | null {

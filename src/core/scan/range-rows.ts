@@ -1,5 +1,6 @@
 /** The messages with which a coordinator reads a key range from a replica (docs/protocol.md rule 22). */
 import type { Ballot, Micros } from '../register/ballot.js';
+import type { ReplicaRecord } from '../register/register.js';
 import type { StateFields } from '../register/state.js';
 import { utf8Length } from '../limits.js';
 import type { KeyRange } from './key-range.js';
@@ -21,6 +22,14 @@ export interface RangeRow {
   readonly status: RowStatus;
   /** Null unless the row is live and this replica was chosen to send the value. */
   readonly content: RowContent | null;
+}
+
+/** A row before expiry is judged: every row with a value is `live` and has its content. */
+export interface StoredRow extends RangeRow {
+  /** 0 if the row never expires. */
+  readonly expiresAt: Micros;
+  /** The size of the key and the value. */
+  readonly bytes: number;
 }
 
 /** A position in the sequence of keys that one process of a replica has created. */
@@ -48,7 +57,10 @@ export interface RangeMessage {
   readonly range: KeyRange;
   /** The maximum number of records to examine. */
   readonly limit: number;
-  /** Of these nodes, the first that replicates a key sends its value. */
+  /**
+   * Of these nodes, the first that replicates a key sends its value.
+   * With `digestOnly`, a non-empty list only tells the replica that the scan reads values.
+   */
   readonly valuesFrom: readonly string[];
   /** If true, the reply has a digest instead of the rows. */
   readonly digestOnly: boolean;
@@ -70,9 +82,12 @@ export interface RangeReply {
   readonly created: CreatedBounds | null;
 }
 
-export function statusOf({ expiresAt }: RowContent, hasValue: boolean, now: Micros): RowStatus {
-  if (!hasValue) return 'deleted';
-  return expiresAt > 0 && expiresAt <= now ? 'expired' : 'live';
+/** Returns undefined for a record that holds only a promise. */
+export function storedRowOf(key: string, { accepted, state }: ReplicaRecord): StoredRow | undefined {
+  if (state === null) return undefined;
+  const bytes = utf8Length(key) + state.valueLength;
+  if (!state.hasValue) return { key, accepted, status: 'deleted', content: null, expiresAt: 0, bytes };
+  return { key, accepted, status: 'live', content: state, expiresAt: state.expiresAt, bytes };
 }
 
 /** Returns an upper bound on the encoded size of the rows. */

@@ -2,7 +2,7 @@
  * A set of keys that can be listed in order. `add` only appends the key to a queue, and the queue is sorted in when a
  * range is needed, so writes pay almost nothing if nobody scans.
  */
-import { compareKeys, isInRange, type KeyRange } from './key-range.js';
+import { compareKeys, type KeyRange } from './key-range.js';
 
 /** A chunk is halved at this length, which bounds the cost of one insertion. */
 const CHUNK_KEYS_MAX = 256;
@@ -39,32 +39,30 @@ export class SortedKeys {
     const found: string[] = [];
     if (chunks.length === 0) return found;
     const { from, to, reverse } = range;
-    const step = reverse ? -1 : 1;
     const isFromEnd = reverse && to === '';
-    let chunk = isFromEnd ? chunks.length - 1 : this.#chunkOf(reverse ? to : from);
-    let at = isFromEnd ? chunks[chunk]!.length : lowerBound(chunks[chunk]!, reverse ? to : from);
-    if (reverse) at -= 1;
-    while (found.length < limit) {
-      const key = chunks[chunk]![at];
-      if (key === undefined) {
-        chunk += step;
-        if (chunks[chunk] === undefined) break;
-        at = reverse ? chunks[chunk]!.length - 1 : 0;
-      } else if (isInRange(key, range)) {
-        found.push(key);
-        at += step;
-      } else break;
+    const first = isFromEnd ? chunks.length - 1 : this.#chunkOf(reverse ? to : from);
+    for (let index = first; index >= 0 && index < chunks.length && found.length < limit; index += reverse ? -1 : 1) {
+      const chunk = chunks[index]!;
+      const start = lowerBound(chunk, from);
+      const end = to === '' ? chunk.length : lowerBound(chunk, to);
+      const count = Math.min(end - start, limit - found.length);
+      for (let taken = 0; taken < count; taken += 1) found.push(chunk[reverse ? end - 1 - taken : start + taken]!);
+      if (reverse ? start > 0 : end < chunk.length) break;
     }
     return found;
   }
 
   /** Sorts a key in at once. Returns false if it was already sorted in. */
   insert(key: string): boolean {
-    const index = this.#chunkOf(key);
+    // A scan inserts its keys in ascending order, which needs no search.
+    const highest = this.#chunks.at(-1)?.at(-1);
+    const isHighest = highest !== undefined && compareKeys(highest, key) < 0;
+    const index = isHighest ? this.#chunks.length - 1 : this.#chunkOf(key);
     const chunk = (this.#chunks[index] ??= []);
-    const at = lowerBound(chunk, key);
+    const at = isHighest ? chunk.length : lowerBound(chunk, key);
     if (chunk[at] === key) return false;
-    chunk.splice(at, 0, key);
+    if (isHighest) chunk.push(key);
+    else chunk.splice(at, 0, key);
     if (chunk.length >= CHUNK_KEYS_MAX) this.#chunks.splice(index + 1, 0, chunk.splice(CHUNK_KEYS_MAX / 2));
     return true;
   }

@@ -1,21 +1,31 @@
 /**
- * Reads the durable records of a key range: from the record cache if the range's keys are known and nearly all cached,
+ * Reads the durable rows of a key range: from the caches if the range's keys are known and nearly all cached,
  * and otherwise from the store. Reading through a LevelDB iterator costs several times as much.
  */
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
+import { storedRowOf, type StoredRow } from '../../core/scan/range-rows.js';
 import type { Clock } from '../../ports/clock.js';
-import type { RecordReadMode } from '../../ports/codecs.js';
-import { NO_ENTRIES, type Done, type RangePage, type Store, type StoreEntry } from '../../ports/store.js';
+import type { Done, Store, StoreEntry } from '../../ports/store.js';
 import type { RecordTable } from '../records/record-table.js';
 import type { KeyOrderCache, KnownKeys } from './key-order-cache.js';
 import type { RecordLoader } from './record-loader.js';
+import type { RowCache } from './row-cache.js';
 
 /** With more keys than this that are not cached or not yet durable, the whole range is read from the store. */
 const MISSES_MAX = 16;
 /** Scans add records to the cache only while it is less full than this, so they never evict the records of gets. */
 const WARMING_SHARE = 0.5;
+
+/** The rows at the start of a key range, in scan order. */
+export interface RowPage {
+  readonly rows: readonly StoredRow[];
+  /** The last key examined; null at the end of the range. */
+  readonly through: string | null;
+}
+
+export const NO_ROWS: RowPage = { rows: [], through: null };
 
 interface RangeLoaderOptions {
   readonly store: Store;
@@ -23,52 +33,66 @@ interface RangeLoaderOptions {
   readonly cache: RecordTable;
   readonly cacheBytesMax: number;
   readonly order: KeyOrderCache;
+  readonly rows: RowCache;
   readonly loader: RecordLoader;
 }
 
 export class RangeLoader {
   constructor(private readonly options: RangeLoaderOptions) {}
 
-  /** Like `Store.range`. Without `withValues`, the values of the records must not be read. */
-  read(range: KeyRange, limit: number, withValues: boolean, done: Done<RangePage>): void {
+  /** Like `Store.range`. Without `withValues`, no record or row is cached, and the rows' values must not be read. */
+  read(range: KeyRange, limit: number, withValues: boolean, done: Done<RowPage>): void {
     // Defer, so that the requests to peers leave first and a long scan does not block the event loop.
     this.options.clock.defer(() => {
       const known = this.options.order.keysOf(range, limit);
-      if (known !== undefined && this.#fromCache(known, withValues ? 'windowless' : 'lent', done)) return;
-      this.#fromStore(range, limit, known !== undefined, done);
+      if (known !== undefined && this.#fromCache(known, withValues, done)) return;
+      this.#fromStore(range, limit, { isRepeated: known !== undefined, withValues }, done);
     });
   }
 
   /** Returns false, without calling `done`, if too many records are missing. */
-  #fromCache({ keys, more }: KnownKeys, reading: RecordReadMode, done: Done<RangePage>): boolean {
-    const { cache, store } = this.options;
-    const entries: StoreEntry[] = [];
+  #fromCache({ keys, more }: KnownKeys, withValues: boolean, done: Done<RowPage>): boolean {
+    const rows: StoredRow[] = [];
     const missed: string[] = [];
     for (const key of keys) {
-      const cached = cache.get(key, reading);
-      if (cached?.commit === 0) entries.push({ key, record: cached.record });
+      const row = this.options.rows.get(key) ?? this.#decode(key, withValues);
+      if (row !== undefined) rows.push(row);
       else if (missed.push(key) > MISSES_MAX) return false;
     }
     const through = more ? keys.at(-1)! : null;
-    if (missed.length === 0) done(null, { entries, through });
+    if (missed.length === 0) done(null, { rows, through });
     else
-      store.read(missed, (error, records) => {
-        done(error, error === null ? { entries: inOrder(keys, entries, records), through } : NO_ENTRIES);
+      this.options.store.read(missed, (error, records) => {
+        done(error, error === null ? { rows: inOrder(keys, rows, records), through } : NO_ROWS);
       });
     return true;
   }
 
-  /** `isRepeated` means that the range was read before, so that its records are worth caching. */
-  #fromStore(range: KeyRange, limit: number, isRepeated: boolean, done: Done<RangePage>): void {
+  /** Returns undefined unless the record cache holds the key's durable record. */
+  #decode(key: string, withValues: boolean): StoredRow | undefined {
+    const cached = this.options.cache.get(key, withValues ? 'windowless' : 'lent');
+    const row = cached?.commit === 0 ? storedRowOf(key, cached.record) : undefined;
+    if (row !== undefined && withValues) this.options.rows.offer(row);
+    return row;
+  }
+
+  /** `isRepeated` means that the range was read before, so that its keys are known and its values are worth caching. */
+  #fromStore(
+    range: KeyRange,
+    limit: number,
+    { isRepeated, withValues }: { readonly isRepeated: boolean; readonly withValues: boolean },
+    done: Done<RowPage>,
+  ): void {
     const { store, order } = this.options;
-    const filled = order.beginFill(range);
+    const filled = isRepeated ? undefined : order.beginFill(range);
     // Read one more record, so that the cache can tell next time whether the range continues.
     store.range(range, limit + 1, (error, page) => {
-      filled(error === null ? page : undefined);
-      if (error !== null) return done(error, NO_ENTRIES);
-      if (isRepeated) this.#warm(page.entries);
+      filled?.(error === null ? page : undefined);
+      if (error !== null) return done(error, NO_ROWS);
+      if (isRepeated && withValues) this.#warm(page.entries);
       const entries = page.entries.slice(0, limit);
-      done(null, page.entries.length > limit ? { entries, through: entries.at(-1)!.key } : page);
+      const rows = entries.map(({ key, record }) => storedRowOf(key, record)).filter((row) => row !== undefined);
+      done(null, { rows, through: page.entries.length > limit ? entries.at(-1)!.key : page.through });
     });
   }
 
@@ -80,16 +104,16 @@ export class RangeLoader {
   }
 }
 
-/** Combines the cached entries with the records of the other keys, in the order of `keys`. */
+/** Combines the cached rows with the records of the other keys, in the order of `keys`. */
 function inOrder(
   keys: readonly string[],
-  cached: readonly StoreEntry[],
+  cached: readonly StoredRow[],
   others: readonly (ReplicaRecord | undefined)[],
-): StoreEntry[] {
+): StoredRow[] {
   let [nextCached, nextOther] = [0, 0];
   return keys.flatMap((key) => {
     if (cached[nextCached]?.key === key) return cached[nextCached++]!;
     const record = others[nextOther++];
-    return record === undefined ? [] : { key, record };
+    return (record && storedRowOf(key, record)) ?? [];
   });
 }

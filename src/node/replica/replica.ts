@@ -46,6 +46,7 @@ import { CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
 import { KeyOrderCache } from './key-order-cache.js';
 import { RangeLoader } from './range-loader.js';
+import { RowCache } from './row-cache.js';
 import { OwnerPath } from './owner-path.js';
 import { RecordTable, type CachedRecord } from '../records/record-table.js';
 import type { RecordStep, RecordWatcher } from './record-watcher.js';
@@ -55,6 +56,9 @@ import type { ReplySink } from '../peers/pending-replies.js';
 /** The memory for the key order of scanned ranges, relative to the record cache. It is part of the JavaScript heap. */
 const KEY_ORDER_SHARE = 1 / 8;
 const KEY_ORDER_BYTES_MAX = 256 * 1024 * 1024;
+/** Decoded rows are objects that the garbage collector must trace, so their cache stays small. */
+const ROW_CACHE_SHARE = 1 / 8;
+const ROW_CACHE_BYTES_MAX = 64 * 1024 * 1024;
 
 interface ReplicaOptions {
   readonly self: ProcessId;
@@ -100,8 +104,12 @@ export class Replica {
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
     this.#registers = new RecordLoader({ ...options, cache }, () => emptyRecord(this.#floor));
     const order = new KeyOrderCache(Math.min(options.cacheBytesMax * KEY_ORDER_SHARE, KEY_ORDER_BYTES_MAX));
-    this.ranges = new RangeLoader({ ...options, cache, order, loader: this.#registers });
-    const onDurable = (batch: StoreBatch): void => order.committed(batch);
+    const rows = new RowCache(Math.min(options.cacheBytesMax * ROW_CACHE_SHARE, ROW_CACHE_BYTES_MAX));
+    this.ranges = new RangeLoader({ ...options, cache, order, rows, loader: this.#registers });
+    const onDurable = (batch: StoreBatch): void => {
+      order.committed(batch);
+      rows.committed(batch);
+    };
     this.#commit = new GroupCommit({ ...options, cache, created: this.created, onDurable, floor: () => this.#floor });
     const followed = (step: RecordStep): void => this.#watcher.followed(step);
     this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, followed });

@@ -1,16 +1,9 @@
 /** Reads a key range from this node's durable records, for a local or remote coordinator (docs/protocol.md rule 22a). */
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
-import { utf8Length } from '../../core/limits.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import { digestOf } from '../../core/scan/range-digest.js';
-import {
-  statusOf,
-  type CreationCheck,
-  type RangeMessage,
-  type RangeReply,
-  type RangeRow,
-} from '../../core/scan/range-rows.js';
-import { NO_ENTRIES, type RangePage } from '../../ports/store.js';
+import type { CreationCheck, RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
+import { NO_ROWS, type RowPage } from '../replica/range-loader.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 export interface LocalRangeDeps {
@@ -24,14 +17,14 @@ export function readLocalRange(
 ): void {
   const mark = { incarnation: context.self.incarnation, position: context.replica.created.durable };
   const { isChecked, created } = checkCreations(context, message.check);
-  const answer = (error: Error | null, page: RangePage): void => {
+  const answer = (error: Error | null, page: RowPage): void => {
     if (error !== null) return done(error);
-    const { rows, through } = rowsOf(context, page, message.valuesFrom);
+    const { rows, through } = rowsOf(context, page, message);
     const digest = message.digestOnly ? digestOf(rows) : null;
     done({ kind: 'rows', rows: digest === null ? rows : [], digest, through, mark, isChecked, created });
   };
   const range = publicRange(message.range);
-  if (range === undefined) context.clock.defer(() => answer(null, NO_ENTRIES));
+  if (range === undefined) context.clock.defer(() => answer(null, NO_ROWS));
   else context.replica.ranges.read(range, message.limit, message.valuesFrom.length > 0, answer);
 }
 
@@ -43,11 +36,11 @@ function checkCreations(
   return { isChecked, created: isChecked ? replica.created.since(check.since.position, check) : null };
 }
 
-/** Converts records to rows, and ends the page early if its keys and values exceed the size limit. */
+/** Marks expired rows, drops the values that this node does not send, and ends the page at the size limit. */
 function rowsOf(
   { self, ring, links }: CoordinatorContext,
-  page: RangePage,
-  valuesFrom: readonly string[],
+  page: RowPage,
+  { valuesFrom, digestOnly }: RangeMessage,
 ): Pick<RangeReply, 'rows' | 'through'> {
   const now = links.now();
   const ahead = valuesFrom.slice(0, Math.max(0, valuesFrom.indexOf(self.node)));
@@ -58,15 +51,14 @@ function rowsOf(
   };
   const rows: RangeRow[] = [];
   let bytes = 0;
-  for (const { key, record } of page.entries) {
-    const { accepted, state } = record;
-    if (state === null) continue;
+  for (const row of page.rows) {
+    const { key, accepted, status, expiresAt } = row;
     if (bytes > LISTED_BYTES_MAX) return { rows, through: rows.at(-1)!.key };
     // Count every value, sent or not, so that replicas with the same records end their pages at the same key.
-    bytes += utf8Length(key) + state.valueLength;
-    const status = statusOf(state, state.hasValue, now);
-    const hasContent = sendsValues && status === 'live' && (ahead.length === 0 || sends(key));
-    rows.push({ key, accepted, status, content: hasContent ? state : null });
+    bytes += row.bytes;
+    if (expiresAt > 0 && expiresAt <= now) rows.push({ key, accepted, status: 'expired', content: null });
+    else if (digestOnly || (sendsValues && (ahead.length === 0 || sends(key)))) rows.push(row);
+    else rows.push({ key, accepted, status, content: null });
   }
   return { rows, through: page.through };
 }

@@ -57,6 +57,8 @@ export class RangeRound implements ReplySink, Ticking {
     readLocalRange(this.deps, this.#message(self.node, false), (reply) => {
       if (reply instanceof Error) return this.#end(reply);
       this.#replies.set(self.node, reply);
+      // Hash the rows while the peers' digests are still in transit.
+      if (isMirrored && asked.length > 1) this.#localDigest = digestOf(reply.rows);
       for (const [peer, early] of this.#early) this.#take(peer, early);
       this.#check();
     });
@@ -82,7 +84,7 @@ export class RangeRound implements ReplySink, Ticking {
     const { range, limit, withValues, choice, skipped } = this.plan;
     const since = skipped?.marks.get(node);
     const check = since === undefined ? null : { from: skipped!.from, to: skipped!.to, since };
-    const valuesFrom = withValues && !digestOnly ? [...choice.asked, ...choice.spares] : [];
+    const valuesFrom = withValues ? [...choice.asked, ...choice.spares] : [];
     return { kind: 'range', range, limit, valuesFrom, digestOnly, check };
   }
 

@@ -76,3 +76,15 @@ test('a digest depends on every key, ballot and expiry, but not on which replica
   t.is(new Set(variants.map((rows) => digestOf(rows).join())).size, variants.length);
   t.true(sameDigest(digestOf([a, b]), digestOf([rowOf('a', 1, false, true), b])));
 });
+
+test('listings that share their rows merge like listings with copies of them', (t) => {
+  const rows = KEYS.map((key, at) => rowOf(key, 1 + (at % 3), at === 3, at < 2));
+  for (const level of ['ONE', 'QUORUM', 'ALL'] as const) {
+    for (let count = 2; count <= NODES.length; count += 1) {
+      const rules = { range: { from: '', to: '', reverse: false }, level, homesOf };
+      const shared = NODES.slice(0, count).map((node) => ({ node, rows, through: node === 'n4' ? 'b' : null }));
+      const copied = shared.map((listing) => ({ ...listing, rows: [...rows] }));
+      t.deepEqual(mergeListings(shared, rules), mergeListings(copied, rules));
+    }
+  }
+});

@@ -3,9 +3,10 @@ import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import type { KeyRange } from '../../../src/core/scan/key-range.js';
 import { RecordTable } from '../../../src/node/records/record-table.js';
 import { KeyOrderCache } from '../../../src/node/replica/key-order-cache.js';
-import { RangeLoader } from '../../../src/node/replica/range-loader.js';
+import { RangeLoader, type RowPage } from '../../../src/node/replica/range-loader.js';
 import { RecordLoader } from '../../../src/node/replica/record-loader.js';
-import type { RangePage, Store } from '../../../src/ports/store.js';
+import { RowCache } from '../../../src/node/replica/row-cache.js';
+import type { Store } from '../../../src/ports/store.js';
 import { MemoryStore } from '../../adapters/disk/memory-store.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { promiseOnly, recordOf } from '../../conformance/records.js';
@@ -13,7 +14,7 @@ import { promiseOnly, recordOf } from '../../conformance/records.js';
 const EVERYTHING: KeyRange = { from: '', to: '', reverse: false };
 const KEYS = Array.from({ length: 40 }, (_, i) => `k${10 + i}`);
 const holding = (byte: number) => recordOf({ value: Uint8Array.of(byte) });
-const valuesOf = ({ entries }: RangePage) => entries.map(({ record }) => record.state!.value![0]);
+const valuesOf = ({ rows }: RowPage) => rows.map(({ content }) => content!.value![0]);
 
 async function loaded(cacheBytesMax: number) {
   const real = new MemoryStore();
@@ -27,8 +28,18 @@ async function loaded(cacheBytesMax: number) {
   const store = { range, read: real.read.bind(real) } as Store;
   const [clock, cache] = [systemClock, new RecordTable(2 ** 24, recordCodec, 1)];
   const loader = new RecordLoader({ store, clock, cache, onFatal: () => undefined }, () => promiseOnly);
-  const ranges = new RangeLoader({ store, clock, cache, cacheBytesMax, order: new KeyOrderCache(Infinity), loader });
-  const read = () => new Promise<RangePage>((resolve) => ranges.read(EVERYTHING, 30, true, (_, page) => resolve(page)));
+  const rows = new RowCache(2 ** 20);
+  const ranges = new RangeLoader({
+    store,
+    clock,
+    cache,
+    cacheBytesMax,
+    order: new KeyOrderCache(Infinity),
+    rows,
+    loader,
+  });
+  const read = (withValues = true) =>
+    new Promise<RowPage>((resolve) => ranges.read(EVERYTHING, 30, withValues, (_, page) => resolve(page)));
   const whenCached = () => new Promise((resolve) => loader.load(KEYS[30]!, resolve));
   return { read, whenCached, cache, counts };
 }
@@ -54,6 +65,13 @@ test('a cached record that is not durable yet is not revealed', async (t) => {
   cache.durable = 1;
   t.deepEqual(valuesOf(await read()).slice(2, 5), [1, 2, 1]);
   t.is(counts.ranges, 2);
+});
+
+test('repeated listings of keys add nothing to the record cache', async (t) => {
+  const { read, whenCached, cache } = await loaded(2 ** 24);
+  for (let i = 0; i < 3; i += 1) t.is((await read(false)).rows.length, 30);
+  await whenCached();
+  t.is(cache.get(KEYS[0]!), undefined);
 });
 
 test('scans add nothing to a record cache that is more than half full', async (t) => {
