@@ -1,6 +1,7 @@
 /** Opens a LevelDB database and defines its tuning, key prefixes and startup checks. */
 import { mkdir, readdir } from 'node:fs/promises';
 import { Level } from 'level';
+import { KEY_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import { checkLogs } from './level-log-check.js';
 import { checkTables } from './level-table-check.js';
@@ -62,6 +63,7 @@ export async function openLevelDatabase(folder: string, tuning: LevelTuning): Pr
     await checkIntegrity(folder, tuning);
     database = levelAt(folder, tuning);
     await database.open();
+    reserveKeyBuffer(database);
     await checkFormat(database, folder);
     return database;
   } catch (error) {
@@ -81,6 +83,15 @@ function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
     maxFileSize: 16 * MEBIBYTE,
     maxOpenFiles: 1000,
   }) as LevelDatabase;
+}
+
+/**
+ * classic-level 3.0 copies the key of `getSync` into a buffer that grows only when a key fills it to the last byte. If
+ * a multi-byte character straddles the end, it looks up a truncated key instead. The first call sizes that buffer, so
+ * this one makes it larger than any key, including internal keys that embed a user's key.
+ */
+function reserveKeyBuffer(database: LevelDatabase): void {
+  database.getSync(METADATA_PREFIX.repeat(64 * KEY_BYTES_MAX));
 }
 
 /**
