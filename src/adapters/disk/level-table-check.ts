@@ -9,6 +9,7 @@ import protobuf from 'protobufjs';
 import snappy from 'snappyjs';
 import { checksumAt, checksumOf, recordsOf } from './level-log-check.js';
 import { readIfExists } from './private-files.js';
+import { readAhead } from './read-ahead.js';
 
 /** Tags in a LevelDB manifest record. Every other tag is followed by a single varint. */
 const COMPARATOR = 1;
@@ -25,16 +26,17 @@ const SNAPPY = 1;
 
 /** Reads every live table in `folder` and throws if one is corrupt. */
 export async function checkTables(folder: string, onProgress?: (done: number, total: number) => void): Promise<void> {
-  const tables = [...(await tablesOf(folder))];
-  for (const [done, number] of tables.entries()) {
-    onProgress?.(done, tables.length);
-    const file = `${String(number).padStart(6, '0')}.ldb`;
+  const files = Array.from(await tablesOf(folder), (number) => `${String(number).padStart(6, '0')}.ldb`);
+  let done = 0;
+  onProgress?.(done, files.length);
+  for await (const table of readAhead(files.map((file) => join(folder, file)))) {
     // Skip a missing table file: another process may have just compacted it away, and LevelDB reports real losses
     // itself.
-    const table = await readIfExists(join(folder, file));
-    if (table !== undefined && !isIntact(table)) throw new Error(`corruption: ${file} does not match its checksums`);
+    if (table !== undefined && !isIntact(table))
+      throw new Error(`corruption: ${files[done]} does not match its checksums`);
+    done += 1;
+    onProgress?.(done, files.length);
   }
-  onProgress?.(tables.length, tables.length);
 }
 
 /** Returns the table numbers in the manifest. Other table files may be partial leftovers of a crash. */
