@@ -36,7 +36,7 @@ export type RecordReadMode = 'whole' | 'windowless' | 'lent';
 
 /** Encodes records for disk (`encode`, with a checksum) and for the cache (`write`, without one). */
 export interface RecordCodec {
-  /** Returns a temporary buffer that the caller must write out or copy. Throws for an invalid record. */
+  /** Returns a buffer that the next call overwrites. Throws for an invalid record. */
   encode(record: ReplicaRecord): Uint8Array;
   /** Returns a record that shares no memory with `bytes`. Throws if they are corrupt. */
   decode(bytes: Uint8Array): ReplicaRecord;

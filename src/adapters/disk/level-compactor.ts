@@ -17,8 +17,8 @@ const GARBAGE_BYTES_MIN = 4 * MEBIBYTE;
 /** Live data that one pass reads to find garbage. A large store exceeds this by the minimum per range. */
 const PASS_SAMPLE_BYTES = 32 * MEBIBYTE;
 const RANGE_SAMPLE_BYTES_MIN = 256 * 1024;
-/** Free space that a compaction needs besides the range's live data, for LevelDB's memtable and upper levels. */
-const SPARE_BYTES = 64 * MEBIBYTE;
+/** A compaction also rewrites LevelDB's memtable and level 0, which needs the space of this many write buffers. */
+const SPARE_WRITE_BUFFERS = 4;
 const PERIOD_MS = 2_000;
 /** The pause after each range, as a multiple of the time that the range took. */
 const PAUSE_FACTOR = 3;
@@ -45,6 +45,7 @@ export interface CompactionOptions {
 interface CompactorDeps extends CompactionOptions {
   readonly database: LevelDatabase;
   readonly folder: string;
+  readonly writeBufferBytes: number;
   /** Deletes keys through the store's write queue. */
   readonly remove: (keys: readonly Buffer[], done: (error: Error | null) => void) => void;
 }
@@ -120,7 +121,7 @@ export class LevelCompactor {
     if ((await diskBytesOf(database, range)) < GARBAGE_BYTES_MIN) return 0;
     const { diskBytes, liveBytes } = await estimateGarbage(database, range, sampleBytes);
     if (diskBytes - liveBytes < Math.max(GARBAGE_BYTES_MIN, liveBytes)) return 0;
-    await this.#requireSpace(liveBytes + SPARE_BYTES);
+    await this.#requireSpace(liveBytes + SPARE_WRITE_BUFFERS * this.#deps.writeBufferBytes);
     // LevelDB rewrites a table of the deepest level only if newer data overlaps it. Deleting an unused key in each
     // table creates that overlap.
     const markers = [range.from, ...range.tableStarts].map(keyAfter);

@@ -26,13 +26,15 @@ import {
   openLevelDatabase,
   RECORD_PREFIX,
   RECORDS_END,
+  WRITE_BUFFER_BYTES,
   type LevelDatabase,
   type LevelTuning,
 } from './level-database.js';
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { LevelReader } from './level-reader.js';
+import { LevelWriter, type LevelChange } from './level-writer.js';
 import { syncFolder } from './private-files.js';
-import { decodeRecord, encodeRecord, viewRecord } from './record-codec.js';
+import { decodeRecord, recordCodec, viewRecord } from './record-codec.js';
 import { readFailure, writeFailure } from './store-failures.js';
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
 
@@ -48,11 +50,6 @@ export async function openLevelStore(options: LevelStoreOptions): Promise<Store>
   return new LevelStore(await openLevelDatabase(options.folder, options), options);
 }
 
-/** A null value deletes the key. Only the compactor deletes keys that are not text. */
-type Change =
-  | { readonly key: string; readonly value: Uint8Array | null }
-  | { readonly key: Buffer; readonly value: null };
-
 /**
  * On macOS, LevelDB 1.20 syncs with plain fsync, which leaves the data in the drive's cache. Node's fsync uses
  * F_FULLFSYNC, which flushes that whole cache, so a checkpoint is durable before its log segment is reused.
@@ -65,19 +62,27 @@ class LevelStore implements Store {
   readonly #database: LevelDatabase;
   readonly #folder: string;
   readonly #reader: LevelReader;
+  readonly #writer: LevelWriter;
   readonly #compactor: LevelCompactor | undefined;
   /** Resolves when all queued writes have completed. */
   #written = Promise.resolve();
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(database: LevelDatabase, { folder, compaction }: LevelStoreOptions) {
+  constructor(
+    database: LevelDatabase,
+    { folder, compaction, writeBufferBytes = WRITE_BUFFER_BYTES }: LevelStoreOptions,
+  ) {
     this.#database = database;
     this.#folder = folder;
     this.#reader = new LevelReader(database);
+    this.#writer = new LevelWriter(database);
     const remove = (keys: readonly Buffer[], done: (error: Error | null) => void): void =>
-      this.#change(() => keys.map((key) => ({ key, value: null })), done);
-    this.#compactor = compaction && new LevelCompactor({ ...compaction, database, folder, remove });
+      this.#change(
+        keys.map((key) => ({ key, value: null })),
+        done,
+      );
+    this.#compactor = compaction && new LevelCompactor({ ...compaction, database, folder, writeBufferBytes, remove });
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
@@ -85,13 +90,10 @@ class LevelStore implements Store {
   }
 
   write(batch: StoreBatch, done: (error: Error | null) => void): void {
-    this.#change(
-      () => changesOf(batch),
-      (error) => {
-        if (error === null) this.#compactor?.changed(batch);
-        done(error);
-      },
-    );
+    this.#change(changesOf(batch), (error) => {
+      if (error === null) this.#compactor?.changed(batch);
+      done(error);
+    });
   }
 
   range(range: KeyRange, limit: number, done: Done<RangePage>): void {
@@ -117,7 +119,10 @@ class LevelStore implements Store {
   }
 
   forgetExpiries(expiries: readonly Expiry[], done: (error: Error | null) => void): void {
-    this.#change(() => expiries.map((expiry) => ({ key: expiryKey(expiry), value: null })), done);
+    this.#change(
+      expiries.map((expiry) => ({ key: expiryKey(expiry), value: null })),
+      done,
+    );
   }
 
   /** Waits for queued writes and rejects later calls. */
@@ -126,33 +131,25 @@ class LevelStore implements Store {
     return this.#closing;
   }
 
-  #change(make: () => readonly Change[], done: (error: Error | null) => void): void {
-    let changes: readonly Change[];
-    try {
-      if (this.#closing !== undefined) throw closedFailure();
-      changes = make();
-    } catch (error) {
-      setImmediate(done, error instanceof Error ? error : new Error(String(error)));
-      return;
-    }
-    this.#written = this.#written.then(async () => done(await this.#write(changes)));
+  #change(changes: Iterable<LevelChange>, done: (error: Error | null) => void): void {
+    if (this.#closing === undefined) this.#written = this.#written.then(async () => done(await this.#write(changes)));
+    else setImmediate(done, closedFailure());
   }
 
   /**
    * Writes and syncs one batch at a time, which level-log-check.ts relies on. All writes after a failure are rejected:
    * LevelDB would append them after a torn log record and drop them on recovery.
    */
-  async #write(changes: readonly Change[]): Promise<Error | null> {
+  async #write(changes: Iterable<LevelChange>): Promise<Error | null> {
     if (this.#failure !== undefined) return this.#failure;
     try {
-      // Use a chained batch, because the array form costs three times as much per record.
-      const batch = this.#database.batch();
-      for (const { key, value } of changes) {
-        if (typeof key !== 'string') batch.del(key, { keyEncoding: 'buffer' });
-        else if (value === null) batch.del(key);
-        else batch.put(key, value);
-      }
-      await batch.write({ sync: true });
+      await this.#writer.stage(changes);
+    } catch (error) {
+      // A record could not be encoded. Nothing was written, so the store stays usable.
+      return error instanceof Error ? error : new Error(String(error));
+    }
+    try {
+      await this.#writer.commit();
       if (NEEDS_DRIVE_FLUSH) await syncFolder(this.#folder);
       return null;
     } catch (error) {
@@ -238,16 +235,17 @@ class LevelStore implements Store {
 
 const NOTHING = new Uint8Array(0);
 
-/** Converts a batch to LevelDB changes. Each expiry index entry is written atomically with its record. */
-function changesOf({ records, notes }: StoreBatch): Change[] {
-  const changes: Change[] = [];
+/**
+ * Converts a batch to LevelDB changes, each valid until the next is requested. An expiry index entry is written
+ * atomically with its record.
+ */
+function* changesOf({ records, notes }: StoreBatch): Generator<LevelChange> {
   for (const { key, record } of records) {
-    changes.push({ key: RECORD_PREFIX + key, value: record === null ? null : encodeRecord(record) });
+    yield { key: RECORD_PREFIX + key, value: record === null ? null : recordCodec.encode(record) };
     const expiresAt = record?.state?.expiresAt ?? 0;
-    if (expiresAt > 0) changes.push({ key: expiryKey({ key, expiresAt }), value: NOTHING });
+    if (expiresAt > 0) yield { key: expiryKey({ key, expiresAt }), value: NOTHING };
   }
-  for (const { space, name, bytes } of notes) changes.push({ key: noteKey(space, name), value: bytes });
-  return changes;
+  for (const { space, name, bytes } of notes) yield { key: noteKey(space, name), value: bytes };
 }
 
 function noteKey(space: MetadataSpace, name: string): string {

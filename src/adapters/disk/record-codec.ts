@@ -51,15 +51,27 @@ const NAME_AT = NAME_LENGTH_AT + 1;
 
 const allocateBytes = slabAllocator(16 * 1024);
 
+/** Grows to fit the largest record. Allocating a buffer per record costs more than encoding the record. */
+let scratch = new Uint8Array(0);
+
+function scratchBytes(length: number): Uint8Array {
+  if (length > scratch.length) scratch = new Uint8Array(2 * length);
+  return scratch.subarray(0, length);
+}
+
 /**
  * Encodes a record into a shared buffer; copy the result before retaining it. Throws {@link CodecError} for an
  * inconsistent record.
  */
 export function encodeRecord(record: ReplicaRecord): Uint8Array {
+  return encodeWith(allocateBytes, record);
+}
+
+function encodeWith(allocate: (length: number) => Uint8Array, record: ReplicaRecord): Uint8Array {
   // A large state stays cached, so encode it into its own buffer. This lets the shared network buffers that it
   // references be garbage collected.
   if (record.state !== null && record.state.size > SHARED_STATE_BYTES_MAX) encodeState(record.state);
-  const bytes = allocateBytes(FLAGS_AT + recordBytes(record));
+  const bytes = allocate(FLAGS_AT + recordBytes(record));
   bytes[0] = FORMAT;
   writeRecord(record, bytes, FLAGS_AT);
   writeUint32(bytes, CHECKSUM_AT, checksum(bytes));
@@ -79,7 +91,7 @@ export function viewRecord(bytes: Uint8Array): ReplicaRecord {
 }
 
 export const recordCodec: RecordCodec = {
-  encode: encodeRecord,
+  encode: (record) => encodeWith(scratchBytes, record),
   decode: decodeRecord,
   sizeOf: recordBytes,
   write: writeRecord,

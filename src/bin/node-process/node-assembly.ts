@@ -6,7 +6,7 @@ import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-fil
 import { readDamageMarker, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
 import { DiskMonitor } from '../../adapters/disk/disk-monitor.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
-import { BLOCK_CACHE_BYTES, WRITE_BUFFER_BYTES } from '../../adapters/disk/level-database.js';
+import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
 import type { WalStore } from '../../node/log/wal-store.js';
@@ -17,7 +17,7 @@ import { recordCodec } from '../../adapters/disk/record-codec.js';
 import { replicationCodec } from '../../adapters/wire/replication-codec.js';
 import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
-import { cacheBytesHere, memoryScale } from '../../adapters/system/machine-memory.js';
+import { cacheBytesHere, memoryScale, writeBufferBytesHere } from '../../adapters/system/machine-memory.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import type { Ballot, ProcessId } from '../../core/register/ballot.js';
 import { COUNTERFACTUAL_SHARE } from '../../core/defaults.js';
@@ -190,7 +190,7 @@ export class NodeAssembly {
     const system = { clock: systemClock, random: systemRandom, compaction: { listener: this.#disk } };
     const tuning = {
       cacheBytes: Math.floor(BLOCK_CACHE_BYTES * this.#memoryScale),
-      writeBufferBytes: Math.floor(WRITE_BUFFER_BYTES * this.#memoryScale),
+      writeBufferBytes: writeBufferBytesHere(),
       onVerified: (done: number, total: number) => this.#startup.verified(done, total),
     };
     const options = { ...system, tuning, folder, log, frames: replayOf(replicationCodec), took: this.#changes.took };

@@ -17,11 +17,14 @@ import {
 import { RecordTable } from '../records/record-table.js';
 import type { Unflushed } from './range-overlay.js';
 
-/** Maximum changes flushed to the backing store in one write. Encoding this many takes about half a millisecond. */
-const SLICE_CHANGES = 128;
-/** Metadata entries need no encoding and most are tiny, so more of them share one disk sync. */
-const SLICE_NOTES = 512;
-const SLICE_BYTES = 256 * 1024;
+/**
+ * Maximum changes flushed to the backing store in one write, which costs one disk sync. Collecting this many takes a
+ * few milliseconds.
+ */
+const SLICE_CHANGES = 2_048;
+/** Metadata entries need no decoding and most are tiny, so more of them share one disk sync. */
+const SLICE_NOTES = 8_192;
+const SLICE_BYTES = 4 * 1024 * 1024;
 
 /** Maximum keys sorted in one event loop iteration, which takes about two milliseconds. */
 const SORT_STEP_KEYS = 4_096;

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { cacheBytesHere, memoryScale } from '../../../src/adapters/system/machine-memory.js';
+import { cacheBytesHere, memoryScale, writeBufferBytesHere } from '../../../src/adapters/system/machine-memory.js';
 
 const GIB = 1024 ** 3;
 
@@ -15,5 +15,12 @@ test('the other caches and buffers shrink in proportion below 2 GiB, down to a q
   t.deepEqual(
     [64, 2, 1, 0.5, 0.1].map((size) => memoryScale(size * GIB)),
     [1, 1, 0.5, 0.25, 0.25],
+  );
+});
+
+test('the write buffer has its full size at 1 GiB, and a quarter of it at the minimum memory', (t) => {
+  t.deepEqual(
+    [64, 1, 0.75, 0.5, 0.1].map((size) => writeBufferBytesHere(size * GIB) / 2 ** 20),
+    [64, 64, 48, 16, 16],
   );
 });

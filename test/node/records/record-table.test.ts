@@ -26,7 +26,7 @@ function fill(table: RecordTable, prefix: string, count: number, valueBytes: num
 }
 
 function isSame(found: ReplicaRecord | undefined, record: ReplicaRecord): boolean {
-  return found !== undefined && Buffer.compare(recordCodec.encode(found), recordCodec.encode(record)) === 0;
+  return found !== undefined && Buffer.compare(recordCodec.encode(found).slice(), recordCodec.encode(record)) === 0;
 }
 
 for (const [size, valueBytes] of Object.entries(SIZES)) {
