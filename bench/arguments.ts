@@ -127,10 +127,7 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   if (write !== undefined) command.configureOutput({ writeOut: write, writeErr: write });
   command.parse([...argv], { from: 'user' });
   const flags = explicitFlags(command);
-  for (const [mode, defaults] of Object.entries(MODE_DEFAULTS)) {
-    for (const [name, value] of Object.entries(defaults))
-      if (flags.includes(mode) && !flags.includes(`--${name}`)) command.setOptionValue(name, value);
-  }
+  applyModeDefaults(command, flags);
   const { full, only: named, stores, distribution, valueBytes, concurrency, ...rest } = command.opts<Parsed>();
   const error =
     modeError(flags, rest.keys) ??
@@ -146,6 +143,13 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
     ...(rest.capacity === true ? { steps: named?.filter(isStepName) } : {}),
     selection: { full, workloads: only, distribution, valueBytes, concurrency },
   };
+}
+
+function applyModeDefaults(command: Command, flags: readonly string[]): void {
+  for (const [mode, defaults] of Object.entries(MODE_DEFAULTS)) {
+    for (const [name, value] of Object.entries(defaults))
+      if (flags.includes(mode) && !flags.includes(`--${name}`)) command.setOptionValue(name, value);
+  }
 }
 
 function stepError(names: readonly string[] | undefined): string | undefined {

@@ -13,7 +13,11 @@ export async function runCommand(...args: readonly string[]): Promise<void> {
   const running = promisify(execFile)(process.execPath, [CLI, ...args]);
   const janitor = new Janitor(undefined);
   janitor.watch({ pid: running.child.pid!, onExit: (run) => running.child.once('exit', run) });
-  await running.finally(() => janitor.finish());
+  try {
+    await running;
+  } finally {
+    await janitor.finish();
+  }
 }
 
 /** A long-lived server command. */
