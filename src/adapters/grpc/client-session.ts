@@ -29,7 +29,7 @@ const UNANSWERED_PINGS_MAX = 1_000;
 /** A call's final status, with the same `code` and `details` fields as a grpc-js ServiceError. */
 export class CallEnd extends Error {
   constructor(
-    readonly code: number,
+    readonly code: status,
     readonly details: string,
     readonly trailers: IncomingHttpHeaders = {},
   ) {
@@ -162,7 +162,7 @@ class GrpcClientStream {
       stream.on(event, (headers: IncomingHttpHeaders) => {
         const end = endIn(headers);
         // Node can emit the trailers before the last data.
-        if (end?.code === Number(status.OK) && stream.readableLength > 0) stream.once('end', () => this.#end(end));
+        if (end?.code === status.OK && stream.readableLength > 0) stream.once('end', () => this.#end(end));
         else if (end !== undefined) this.#end(end);
       });
     stream.on('error', ({ message, cause }: Error) =>

@@ -4,7 +4,7 @@
  */
 import type { Http2Session } from 'node:http2';
 
-export interface KeepaliveTimes {
+interface KeepaliveTimes {
   /** The interval between pings. */
   readonly intervalMs: number;
   /** How long an otherwise idle connection may take to answer a ping. */

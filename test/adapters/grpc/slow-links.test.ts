@@ -113,9 +113,12 @@ test('keepalive spares both ends of a slow download, and closes both ends of a c
     settings: { initialWindowSize: 2 ** 22 },
     maxOutstandingPings: 1_000,
   });
-  const [[served]] = await Promise.all([once(server, 'session'), once(client, 'remoteSettings')]);
+  const [[served]] = await Promise.all([
+    once(server, 'session') as Promise<[Http2Session]>,
+    once(client, 'remoteSettings'),
+  ]);
   client.setLocalWindowSize(2 ** 22);
-  const ends = [client, served as Http2Session];
+  const ends = [client, served];
   for (const session of ends) keepAlive(session, { intervalMs: 500, timeoutMs: 1_000 });
   await once(client.request().resume(), 'trailers');
   t.false(ends.some(({ destroyed }) => destroyed));

@@ -125,7 +125,7 @@ export class AdminClient implements AdminCalls {
    */
   #errorOf(error: unknown, definite: boolean): FulcrumError {
     if (!(error instanceof CallEnd)) return fromGrpc(error, this.#address, definite);
-    if (error.code === Number(status.UNIMPLEMENTED)) {
+    if (error.code === status.UNIMPLEMENTED) {
       const message = `The node at ${this.#address} runs an older release without this call. Nothing was done. Upgrade the node.`;
       return permanentRefusal('UNAVAILABLE', message, error);
     }

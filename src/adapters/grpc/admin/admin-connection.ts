@@ -51,8 +51,8 @@ export class AdminConnection {
           const isAnswered = why instanceof CallEnd && 'grpc-status' in why.trailers;
           if (!isAnswered) stream.cancel();
           this.#release(session, isAnswered);
-          if (isAnswered && why.code === Number(status.OK)) resolve();
-          else reject(why as Error);
+          if (isAnswered && why.code === status.OK) resolve();
+          else reject(why);
         },
       };
       const stream = session.open(path, WIRE_VERSION_MAX, {
