@@ -18,7 +18,7 @@ export interface StoreChange {
 /**
  * The namespaces of a node's metadata entries, each sorted by name: `meta` (node state), `hint` (hinted handoff),
  * `conflict` (conflict ledger), `place` (Merkle leaf index and tombstone index), `tombstone` (deleted keys, as releases
- * up to 0.2.0 list them) and `log` (WAL checkpoint).
+ * up to 0.2.0 list them) and `log` (WAL checkpoint, key filter and record summary).
  */
 export const METADATA_SPACES = ['meta', 'hint', 'conflict', 'place', 'tombstone', 'log'] as const;
 export type MetadataSpace = (typeof METADATA_SPACES)[number];
@@ -44,7 +44,7 @@ export interface StoreFrame {
 
 /**
  * Reapplies a logged batch of operations during write-ahead log replay. Records newer than the batch are left
- * unchanged.
+ * unchanged. A frame never creates a key, which the key filter relies on.
  */
 export interface FrameReplay {
   keysOf(bytes: Uint8Array): readonly string[];

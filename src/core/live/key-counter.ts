@@ -28,6 +28,12 @@ export class KeyCounter {
     if (!this.#early.delete(key) && hasValue && !isReserved(key)) this.#count += 1;
   }
 
+  /** Sets a saved count, which replaces the scan. */
+  restore(count: number): void {
+    this.#count = count;
+    this.scanEnded();
+  }
+
   scanEnded(): void {
     this.#scanned = null;
     this.#early.clear();

@@ -7,14 +7,17 @@ const COUNT_BYTES = 4;
 const NO_BLOB = 0xffff_ffff;
 /** The buffer shrinks back to this size after a large entry. */
 const KEPT_BYTES = 1024 * 1024;
+const INITIAL_BYTES = 4_096;
 const BYTES_PER_UNIT_MAX = 3;
 /** Up to this length, a loop copies ASCII text faster than a native call. */
 const SHORT_TEXT = 64;
+/** A key may start with a byte order mark, which the default decoder would drop. */
+const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Builds payloads in a reused buffer. Each result is valid only until the next `begin`. */
 export class PayloadWriter {
   readonly #encoder = new TextEncoder();
-  #bytes = new Uint8Array(KEPT_BYTES);
+  #bytes = new Uint8Array(INITIAL_BYTES);
   #at = ENTRY_HEAD_BYTES;
 
   begin(): void {
@@ -69,7 +72,6 @@ export class PayloadWriter {
 
 /** Decodes the output of {@link PayloadWriter}. The caller must have verified the checksum. */
 export class PayloadReader {
-  readonly #decoder = new TextDecoder();
   #at = 0;
 
   constructor(private readonly bytes: Uint8Array) {}
@@ -92,6 +94,6 @@ export class PayloadReader {
   }
 
   text(): string {
-    return this.#decoder.decode(this.blob());
+    return UTF8.decode(this.blob());
   }
 }

@@ -2,13 +2,13 @@
  * A node's Merkle trees for anti-entropy: one per replica set that it belongs to, joins or leaves, so that two nodes
  * compare only the keys that they share.
  *
- * The trees are in memory, and are rebuilt at startup by a scan that runs alongside writes. Each key is added once, by
+ * The trees are in memory. Unless they can be restored (record-summary.ts), they are built by a scan that runs alongside writes. Each key is added once, by
  * the scan or by a write, whichever comes first.
  */
 import { NO_BALLOT, type Ballot } from '../register/ballot.js';
 import { groupAfter, keeps, type Arc } from '../ring.js';
 import { compareKeys } from '../scan/key-range.js';
-import { areNodes, DIGEST_WORDS, MerkleTree } from './merkle-tree.js';
+import { areNodes, DIGEST_WORDS, MerkleTree, type LeafSums } from './merkle-tree.js';
 
 export type MerkleRequest =
   | { readonly kind: 'roots'; readonly groups: readonly string[] }
@@ -30,6 +30,7 @@ export class MerkleForest {
   #scanned: string | null = '';
   /** Keys that a write added to the Merkle trees before the startup scan reached them. The scan skips these. */
   readonly #early = new Set<string>();
+  #changes = new Map<MerkleTree, LeafSums>();
 
   constructor(private readonly self: string) {}
 
@@ -74,7 +75,15 @@ export class MerkleForest {
     if (tree === null) return;
     const isEarly = this.#scanned !== null && compareKeys(key, this.#scanned) > 0 && !this.#early.has(key);
     if (isEarly) this.#early.add(key);
-    tree.update(key, isEarly ? NO_BALLOT : before, after);
+    if (!this.#changes.has(tree)) this.#changes.set(tree, []);
+    tree.update(key, isEarly ? NO_BALLOT : before, after, this.#changes.get(tree));
+  }
+
+  /** Returns the changes that writes have made since the last call. */
+  takeChanges(): ReadonlyMap<MerkleTree, LeafSums> {
+    const changes = this.#changes;
+    this.#changes = new Map();
+    return changes;
   }
 
   /** Adds a key from the startup scan, with its latest ballot. Keys must arrive in store order. */

@@ -31,11 +31,15 @@ export const DIGEST_WORDS = 2;
 const FIRST = Array.from({ length: DEPTH + 1 }, (_, level) => (FAN_OUT ** level - 1) / (FAN_OUT - 1));
 const NODES = (FAN_OUT ** (DEPTH + 1) - 1) / (FAN_OUT - 1);
 
+/** A flat list of amounts to add to leaves: a leaf's index, then one amount per digest word. */
+export type LeafSums = number[];
+export const LEAF_SUM_WORDS = 1 + DIGEST_WORDS;
+
 export class MerkleTree {
   readonly #sums = new Uint32Array(NODES * DIGEST_WORDS);
 
-  /** Records a change of a key's accepted ballot. NO_BALLOT means no record. */
-  update(key: string, before: Ballot, after: Ballot): void {
+  /** Records a change of a key's accepted ballot, also in `changes` if given. NO_BALLOT means no record. */
+  update(key: string, before: Ballot, after: Ballot, changes?: LeafSums): void {
     const place = leafHashOf(key);
     const second = hashText(key, SECOND_SEED);
     let first = 0;
@@ -48,7 +52,21 @@ export class MerkleTree {
       first -= lane(place, before);
       other -= lane(second, before);
     }
-    this.#add(leafAt(place), first, other);
+    this.addToLeaf(leafAt(place), first, other);
+    changes?.push(leafAt(place), first | 0, other | 0);
+  }
+
+  /** Returns the digests of the leaves that have keys. */
+  leafSums(): LeafSums {
+    const found: LeafSums = [];
+    const visit = (level: number, node: number): void => {
+      const at = (FIRST[level]! + node) * DIGEST_WORDS;
+      if (this.#sums[at] === 0 && this.#sums[at + 1] === 0) return;
+      if (level === DEPTH) found.push(node, this.#sums[at]! | 0, this.#sums[at + 1]! | 0);
+      else for (let child = 0; child < FAN_OUT; child += 1) visit(level + 1, node * FAN_OUT + child);
+    };
+    visit(0, 0);
+    return found;
   }
 
   /** Adds another tree's keys. The two key sets must be disjoint. */
@@ -79,7 +97,7 @@ export class MerkleTree {
     return digests;
   }
 
-  #add(leaf: number, first: number, other: number): void {
+  addToLeaf(leaf: number, first: number, other: number): void {
     let node = leaf;
     for (let level = DEPTH; level >= 0; level -= 1) {
       const at = (FIRST[level]! + node) * DIGEST_WORDS;

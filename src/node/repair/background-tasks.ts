@@ -15,7 +15,7 @@ import type { State } from '../../core/register/state.js';
 import type { ConflictsDone } from '../../ports/admin.js';
 import type { Kv } from '../../ports/kv.js';
 import type { MetadataCodec } from '../../ports/codecs.js';
-import type { Store } from '../../ports/store.js';
+import type { Store, SummaryChange } from '../../ports/store.js';
 import { AntiEntropy } from './anti-entropy.js';
 import type { Acknowledged } from '../live/counterfactual-sampler.js';
 import { TransferThrottle } from './transfer-throttle.js';
@@ -120,6 +120,10 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     if (before.accepted === after.accepted) return;
     if (this.#watermarks.accepted(after.accepted.time, from === context.self.node ? null : from))
       context.replica.note(watermarksEntry(this.#watermarks));
+  }
+
+  summarize(): SummaryChange | undefined {
+    return this.trees.summarize();
   }
 
   /** Called when a last-writer-wins write arrives that is older than the local record. */

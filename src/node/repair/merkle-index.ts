@@ -1,5 +1,5 @@
 /**
- * Maintains this node's Merkle trees, which are built by a scan at startup and updated on every write. After a
+ * Maintains this node's Merkle trees, which are updated on every write and saved with it. A scan builds them if the store has none for the current ring layout. After a
  * rebalance, it also deletes the keys that this node no longer replicates.
  */
 import { KeyCounter } from '../../core/live/key-counter.js';
@@ -7,15 +7,17 @@ import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { isAhead } from '../../core/register/replica-catch-up.js';
 import { MerkleForest } from '../../core/repair/merkle-forest.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
-import { groupAfter, type Ring } from '../../core/ring.js';
+import { groupAfter, keeps, type Ring } from '../../core/ring.js';
 import { emptyRecord, type ReplicaRecord } from '../../core/register/register.js';
 import { compareKeys } from '../../core/scan/key-range.js';
-import { TransientMap } from '../../core/transient-map.js';
+import { AheadKeys } from '../../core/repair/ahead-keys.js';
+import { SummaryCodec, UNKNOWN_DELTA, type SummaryCounts } from '../../core/repair/record-summary.js';
 import type { Timer } from '../../ports/clock.js';
-import type { Store } from '../../ports/store.js';
+import type { Store, SummaryChange } from '../../ports/store.js';
 import { forEachLimited } from './for-each-limited.js';
 import type { TransferThrottle } from './transfer-throttle.js';
 import { LeafIndex, type LeafIndexDeps } from './leaf-index.js';
+import { isEmptyRecord } from '../replica/group-commit.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
@@ -38,11 +40,10 @@ export class MerkleIndex {
   keys = new KeyCounter();
   readonly #deps: MerkleIndexDeps;
   readonly #index: LeafIndex;
-  /**
-   * Keys whose Paxos promise or latest operation time is newer than their accepted state. Merkle trees hash only the
-   * accepted ballot, so a peer that is catching up needs this separate list (docs/protocol.md rule 18h).
-   */
-  readonly #ahead = new TransientMap<string, true>();
+  readonly #ahead = new AheadKeys();
+  #codec: SummaryCodec | undefined;
+  /** Whether the store has a snapshot of the current trees, to which deltas can be added. */
+  #isSaved = false;
   #stopped = false;
   #scanned = 0;
   /**
@@ -52,6 +53,8 @@ export class MerkleIndex {
   #groups = { now: '', afterStep: '' };
   /** Whether the store may hold keys that this node no longer replicates. */
   #hasForeign = false;
+  /** Rises whenever a running cleanup may have missed a key, so that the cleanup leaves `#hasForeign` set. */
+  #foreignVersion = 0;
   #mayDrop = false;
   /** Timer for deleting the next page of keys that a rebalance moved to other nodes. */
   #dropping: Timer | undefined;
@@ -66,12 +69,49 @@ export class MerkleIndex {
     return this.#scanned;
   }
 
-  /** Builds the Merkle trees for all key ranges, including empty ones. */
+  /** Restores or builds the Merkle trees for all key ranges, including empty ones. */
   start(): void {
-    const { ring } = this.#deps;
+    const { ring, store } = this.#deps;
     this.#groups = groupsOf(ring);
     this.forest.setArcs(ring.arcs);
-    this.#scan(this.forest, '');
+    this.#codec = new SummaryCodec(this.forest, ring);
+    const saved = this.#codec.restore(store.summary?.takeRecovered() ?? []);
+    if (saved === undefined) return this.#scan(this.forest, '');
+    for (const key of saved.ahead) this.#ahead.scanned(key);
+    this.#ahead.scanEnded();
+    this.forest.scanEnded();
+    this.keys.restore(saved.keys);
+    this.#index.size = saved.records;
+    this.#hasForeign = saved.hasForeign;
+    this.#isSaved = true;
+  }
+
+  /** Returns the effect on the record summary of the commit that is about to be written. */
+  summarize(): SummaryChange | undefined {
+    const { summary } = this.#deps.store;
+    const [ahead, sums] = [this.#ahead.takeChanges(), this.forest.takeChanges()];
+    if (summary === undefined || !this.forest.isComplete) return undefined;
+    if (!this.#isSaved) return { delta: UNKNOWN_DELTA, snapshot: this.#snapshot() };
+    const delta = this.#codec!.delta(this.#counts(), ahead, sums);
+    return { delta, snapshot: summary.needsSnapshot() ? this.#snapshot() : undefined };
+  }
+
+  #counts(): SummaryCounts {
+    return { keys: this.keys.count!, records: Math.max(0, this.#index.size), hasForeign: this.#hasForeign };
+  }
+
+  #snapshot(): Uint8Array {
+    this.#isSaved = true;
+    return this.#codec!.snapshot(this.#counts(), this.#ahead.keys());
+  }
+
+  /** Gives the store a new snapshot: with the next commit, or directly if nothing is being written. */
+  #save(): void {
+    const { context, store } = this.#deps;
+    this.#isSaved = false;
+    context.replica.whenIdle(() => {
+      if (!this.#isSaved && this.forest.isComplete) store.summary?.replace(this.#snapshot());
+    });
   }
 
   /**
@@ -79,10 +119,21 @@ export class MerkleIndex {
    * trees can be kept or merged.
    */
   onLayoutChanged(): void {
+    const previous = this.#codec;
+    this.#foreignVersion += 1;
+    this.#updateTrees();
+    this.#codec = new SummaryCodec(this.forest, this.#deps.ring);
+    if (previous?.hasLayoutOf(this.#codec) !== true) this.#save();
+  }
+
+  #updateTrees(): void {
     const { ring, context } = this.#deps;
     const previous = this.#groups;
     this.#groups = groupsOf(ring);
-    if (this.#groups.now === previous.now) return this.forest.setArcs(ring.arcs);
+    if (this.#groups.now === previous.now) {
+      this.forest.setArcs(ring.arcs);
+      return this.#maybeDrop();
+    }
     if (this.#groups.now === previous.afterStep && this.forest.merge(ring.arcs)) {
       this.#hasForeign = true;
       return this.#maybeDrop();
@@ -121,19 +172,23 @@ export class MerkleIndex {
 
   /** Tracks whether the key's Paxos promise or latest operation time is newer than its accepted state. */
   trackAhead(key: string, record: ReplicaRecord): void {
-    if (isAhead(record)) this.#ahead.set(key, true);
-    else this.#ahead.delete(key);
+    // A purged key has no record to list. Peers learn the ballot floor instead.
+    this.#ahead.wrote(key, isAhead(record) && !isEmptyRecord(record, this.#deps.context.replica.floor));
   }
 
   /** Updates the trees and the leaf index. Called synchronously on each record change. */
   changed({ key, before, after }: RecordStep): void {
     // An accepted write can remove its key from `#ahead`, the keys with a promise newer than their value. Additions are
     // made by the caller, through `trackAhead`.
-    if (this.#ahead.has(key)) this.trackAhead(key, after);
+    if (this.#ahead.mayHave(key)) this.trackAhead(key, after);
     if (before.accepted === after.accepted) return;
     this.forest.wrote(key, this.#deps.ring.arcOf(key), before.accepted, after.accepted);
     this.keys.wrote(key, before.state?.hasValue === true, after.state?.hasValue === true);
     const [wasThere, isThere] = [!isNone(before.accepted), !isNone(after.accepted)];
+    if (isThere && !wasThere && !this.#keeps(key)) {
+      this.#hasForeign = true;
+      this.#foreignVersion += 1;
+    }
     if (wasThere !== isThere) this.#index.changed(key, isThere);
   }
 
@@ -167,19 +222,25 @@ export class MerkleIndex {
       if (error !== null) return this.#deps.onFatal(error);
       for (const { key, record } of entries) {
         forest.scanned(key, ring.arcOf(key), record.accepted);
-        this.trackAhead(key, record);
+        if (isAhead(record)) this.#ahead.scanned(key);
         this.keys.scanned(key, record.state?.hasValue === true);
-        this.#hasForeign ||= this.#isForeign(key);
+        this.#hasForeign ||= this.#isForeign(key) || !this.#keeps(key);
       }
       this.#scanned += entries.length;
       this.#index.size += entries.length;
       if (!more) {
         forest.scanEnded();
         this.keys.scanEnded();
+        this.#ahead.scanEnded();
+        this.#save();
         return this.#maybeDrop();
       }
       context.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, entries.at(-1)!.key)));
     });
+  }
+
+  #keeps(key: string): boolean {
+    return keeps(this.#deps.ring.arcOf(key), this.#deps.context.self.node);
   }
 
   #isForeign(key: string): boolean {
@@ -189,11 +250,12 @@ export class MerkleIndex {
 
   #maybeDrop(): void {
     this.#dropping?.cancel();
-    if (this.#mayDrop && this.forest.isComplete) this.#dropForeign('');
+    if (this.#mayDrop && this.forest.isComplete && !this.#deps.ring.isMoving)
+      this.#dropForeign('', this.#foreignVersion);
   }
 
   /** Deletes the keys that a completed rebalance has moved to other nodes (docs/protocol.md rule 18e). */
-  #dropForeign(after: string): void {
+  #dropForeign(after: string, version: number): void {
     const { store, context } = this.#deps;
     if (!this.#hasForeign || this.#stopped) return;
     const beganMs = context.clock.monotonicMs();
@@ -203,9 +265,9 @@ export class MerkleIndex {
       const drop = ({ key }: { readonly key: string }, done: () => void): void =>
         context.replica.learn(key, (_, floor) => emptyRecord(floor), done);
       forEachLimited(foreign, Infinity, drop, () => {
-        if (!more) return void (this.#hasForeign = false);
+        if (!more) return void (this.#hasForeign &&= version !== this.#foreignVersion);
         const restMs = CLEANUP_PAUSE_FACTOR * (context.clock.monotonicMs() - beganMs);
-        this.#dropping = context.clock.setTimer(restMs, () => this.#dropForeign(entries.at(-1)!.key));
+        this.#dropping = context.clock.setTimer(restMs, () => this.#dropForeign(entries.at(-1)!.key, version));
       });
     });
   }

@@ -5,7 +5,7 @@
 import type { Clock } from '../../ports/clock.js';
 import { compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import type { MetadataChange, Store, StoreBatch, StoreChange, StoreFrame } from '../../ports/store.js';
+import type { MetadataChange, Store, StoreBatch, StoreChange, StoreFrame, SummaryChange } from '../../ports/store.js';
 import type { RecordTable } from '../records/record-table.js';
 import type { CreatedKeys } from './created-keys.js';
 
@@ -23,6 +23,8 @@ interface GroupCommitOptions {
   readonly floor: () => Ballot;
   /** Returns a metadata entry to piggyback on the next commit. It never triggers a commit. */
   readonly besides: () => MetadataChange | undefined;
+  /** Returns the effect of the next commit on the record summary. */
+  readonly summarize?: () => SummaryChange | undefined;
   readonly clock: Clock;
   /** Called on disk failure. The node must stop, because it may only reply with durable data. */
   readonly onFatal: (error: Error) => void;
@@ -140,7 +142,12 @@ export class GroupCommit {
     for (const run of closing) run();
     const number = this.#number;
     const count = this.#entries.size + this.#framed;
-    const batch = { frames: this.#frames, records: this.#takeRecords(), notes: this.#notes };
+    const batch = {
+      frames: this.#frames,
+      records: this.#takeRecords(),
+      notes: this.#notes,
+      summary: this.options.summarize?.(),
+    };
     const besides = this.options.besides();
     if (besides !== undefined) batch.notes.push(besides);
     this.#number += 1;
@@ -187,6 +194,7 @@ export class GroupCommit {
   }
 }
 
-function isEmptyRecord({ promised, accepted }: ReplicaRecord, floor: Ballot): boolean {
+/** Whether the record is deleted instead of stored. */
+export function isEmptyRecord({ promised, accepted }: ReplicaRecord, floor: Ballot): boolean {
   return isNone(accepted) && compareBallots(promised, floor) <= 0;
 }

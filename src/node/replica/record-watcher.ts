@@ -2,6 +2,7 @@ import type { Ballot } from '../../core/register/ballot.js';
 import type { AcceptMessage } from '../../core/register/peer-message.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { State } from '../../core/register/state.js';
+import type { SummaryChange } from '../../ports/store.js';
 
 /** Observes a replica's record changes. All methods are called synchronously. */
 export interface RecordWatcher {
@@ -14,6 +15,8 @@ export interface RecordWatcher {
   followed(step: RecordStep): void;
   /** Called when a last-writer-wins write arrives that is older than the local record. */
   late(message: AcceptMessage, record: ReplicaRecord): void;
+  /** Called once per commit, which holds exactly the changes reported since the last call. */
+  summarize?(): SummaryChange | undefined;
 }
 
 export interface RecordStep {

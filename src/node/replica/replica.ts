@@ -110,7 +110,14 @@ export class Replica {
       order.committed(batch);
       rows.committed(batch);
     };
-    this.#commit = new GroupCommit({ ...options, cache, created: this.created, onDurable, floor: () => this.#floor });
+    this.#commit = new GroupCommit({
+      ...options,
+      cache,
+      created: this.created,
+      onDurable,
+      floor: () => this.#floor,
+      summarize: () => this.#watcher.summarize?.(),
+    });
     const followed = (step: RecordStep): void => this.#watcher.followed(step);
     this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, followed });
     this.#context = new Context(options.clock, () => this.#floor);

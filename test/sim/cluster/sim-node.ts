@@ -16,6 +16,7 @@ import type { Log } from '../../../src/ports/log.js';
 import type { PeerTransport } from '../../../src/ports/peers.js';
 import type { LoggedStore } from '../../../src/ports/store.js';
 import type { Observer } from '../checkers/observer.js';
+import { checkSavedSummary } from '../checkers/saved-summary.js';
 import { Violation } from '../checkers/violation.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import { Prng } from '../plan/prng.js';
@@ -24,7 +25,7 @@ import { clockOf, type MachineClock } from './sim-clock.js';
 import type { SimDisk } from './sim-disk.js';
 import type { SimNetwork } from './sim-network.js';
 import type { Zones } from '../../../src/core/placement/zones.js';
-import { INITIAL_MEMBERSHIP_CONFIG, initialConfigOf } from '../../../src/core/members/membership-config.js';
+import { INITIAL_MEMBERSHIP_CONFIG, initialConfigOf, lostIn } from '../../../src/core/members/membership-config.js';
 
 export interface SimNodeOptions {
   readonly name: string;
@@ -134,6 +135,7 @@ export class SimNode {
     });
     const file = { ...cluster, nodes: known, addresses: addressesOf(known) };
     const seats = memory.seats === INITIAL_MEMBERSHIP_CONFIG ? initialConfigOf({ ...file, zones }) : memory.seats;
+    checkSavedSummary(store, this.disk, () => new Ring({ ...(seats.layout ?? file), lost: lostIn(seats) }));
     process.node = new Node({
       self,
       cluster: file,

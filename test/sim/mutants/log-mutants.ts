@@ -20,4 +20,16 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     find: 'this.flush(pending.all(),',
     by: 'log.release(checkpoint.position); this.flush(pending.all(),',
   },
+  {
+    name: 'a key filter saved without its newest keys',
+    file: 'node/log/key-filter',
+    find: 'this.#unsavedHashes.push(first, second);',
+    by: ';',
+  },
+  {
+    name: 'a summary restored without the deltas in the log',
+    file: 'node/log/derived-state',
+    find: '[...saved, ...deltas]',
+    by: 'saved',
+  },
 ];
