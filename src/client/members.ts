@@ -153,12 +153,12 @@ function layoutOf({ next, isSettling, ...members }: MemberReport): Layout {
   return { ...members, move: next && { to: next, isSettling } };
 }
 
-/** Returns the progress of the current rebalancing step, from 0 to 1, averaged over its target nodes. */
+/** Returns the progress of the current rebalancing step, from 0 to 1, which is that of its slowest target node. */
 function movedBy(nodes: readonly NodeStatus[], { epoch, next }: MemberReport): number {
   if (next === null) return 0;
   const moved = next.nodes.map((id) => {
     const own = nodes.find((node) => node.id === id)?.report?.members;
     return own?.epoch === epoch ? own.moved : 0;
   });
-  return moved.reduce((sum, one) => sum + one, 0) / moved.length;
+  return Math.min(...moved);
 }

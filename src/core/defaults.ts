@@ -122,17 +122,19 @@ export const ANTI_ENTROPY_LEAVES_MAX = 128;
 /** Keys repaired concurrently per comparison. At the maximum value size they fill half of a link's send queue. */
 export const ANTI_ENTROPY_CONCURRENCY = 32;
 /**
- * Rebalance throttle: a node that sends keys pauses for this multiple of its transfer time when it serves
- * `TRANSFER_BUSY_CALLS_PER_SECOND` (replica traffic included), and less under lighter load. Measure the effect on clients
- * with `npm run bench -- --moving`.
+ * A node that serves clients throttles transfers while its event loop utilization is above this. Measure the effect on
+ * clients with `npm run bench -- --moving`.
  */
-export const TRANSFER_PAUSE_FACTOR = 10;
-export const TRANSFER_BUSY_CALLS_PER_SECOND = 500;
-/**
- * The longest pause between rebalance transfers under heavy load, as a multiple of the transfer time. Applies only to
- * the initial bulk copy, during which no key has reduced redundancy.
- */
-export const COPY_PAUSE_FACTOR_MAX = 30;
+export const TRANSFER_SATURATION = 0.75;
+/** The share of the time that a saturated node still gives to a bulk copy, during which no key lacks a voter. */
+export const COPY_SHARE_MIN = 0.1;
+/** The share of the time that a saturated node still gives to a transfer while keys lack a voter. */
+export const URGENT_TRANSFER_SHARE_MIN = 0.25;
+/** From this request rate (replica traffic included), a node postpones bulk copies while a restarted node warms up. */
+export const TRANSFER_BUSY_CALLS_PER_SECOND = 250;
+/** Limits of one page of a range stream. A single larger record is sent alone. */
+export const STREAM_PAGE_KEYS_MAX = 512;
+export const STREAM_PAGE_BYTES_MAX = 768 * 1024;
 
 /** The default and maximum number of items in a scan page. */
 export const PAGE_ITEMS = 50;

@@ -5,7 +5,7 @@
 
 /** Every handshake uses this version, because the other side's version is not known yet. */
 export const WIRE_VERSION_MIN = 8;
-export const WIRE_VERSION_MAX = 10;
+export const WIRE_VERSION_MAX = 11;
 
 /** The wire version that introduced each feature. */
 const FEATURE_VERSIONS = {
@@ -19,6 +19,10 @@ const FEATURE_VERSIONS = {
   consensusColumns: 10,
   /** Keys are placed by zone. An older node or SDK would look for them on the wrong nodes. */
   zones: 10,
+  /** A learner copies whole key ranges in key order. */
+  rangeStreams: 11,
+  /** Merkle leaves are compared by their recently changed keys first. */
+  recentChanges: 11,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -8,6 +8,7 @@ import type { Log } from '../ports/log.js';
 import type { PeerTransport } from '../ports/peers.js';
 import type { Random } from '../ports/random.js';
 import type { LoggedStore } from '../ports/store.js';
+import type { TransferLimits } from './repair/transfer-throttle.js';
 import type { PersistentMetadata } from './replica/persistent-metadata.js';
 
 /** Configuration and dependencies of a node. */
@@ -35,6 +36,7 @@ export interface NodeOptions {
   readonly noteCodec: MetadataCodec;
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;
+  readonly transferLimits?: TransferLimits | undefined;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */
   readonly counterfactualShare?: number | undefined;

@@ -94,6 +94,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       onStand: options.onStand ?? (() => undefined),
       acknowledgedOf: (key) => this.live.acknowledgedOf(key),
       calls: () => this.live.calls + this.#context.replica.served,
+      transferLimits: options.transferLimits,
       graceMs: options.tombstoneGraceMs ?? TOMBSTONE_GRACE_MS,
       execute: this.#executeInternal,
       onFatal: options.onFatal,

@@ -32,6 +32,7 @@ export interface ClusterOptions {
   readonly replicas?: number;
   readonly policy?: Policy;
   readonly cacheBytesMax?: number;
+  readonly transferLimits?: NodeOptions['transferLimits'];
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests to sample. Default: 0. */
   readonly counterfactualShare?: number;
@@ -173,7 +174,14 @@ export class TestCluster {
   #member(
     id: string,
     cluster: { nodes: readonly string[]; replicas: number; policy: Policy },
-    { cacheBytesMax = CACHE_BYTES, tombstoneGraceMs, counterfactualShare, zones, unit = () => 0.5 }: ClusterOptions,
+    {
+      cacheBytesMax = CACHE_BYTES,
+      tombstoneGraceMs,
+      counterfactualShare,
+      transferLimits,
+      zones,
+      unit = () => 0.5,
+    }: ClusterOptions,
   ): Member {
     const self = { node: id, incarnation: (this.members.size + 1).toString(16).repeat(16) };
     const store = new FakeStore(this.timeline);
@@ -201,6 +209,7 @@ export class TestCluster {
       onFatal: (error) => fatal.push(error),
       onDoubt: (doubt) => fatal.push(new Error(doubt)),
       counterfactualShare,
+      transferLimits,
       cacheBytesMax,
       ...(tombstoneGraceMs !== undefined && { tombstoneGraceMs }),
     });

@@ -1,6 +1,7 @@
 /** Splits outgoing messages into batches that each fit in one frame. */
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
+import { transferBytes } from '../../core/register/replica-catch-up.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import { isRangeRequest, type ListReply, type PageReply, type Reply, type Request } from '../../core/request.js';
 import { rowsBytes } from '../../core/scan/range-rows.js';
@@ -80,7 +81,9 @@ export function repairReplyBytes(reply: RepairReply): number {
   if (reply.kind === 'record') return ITEM_BYTES * 2 + (reply.state?.size ?? 0);
   if (reply.kind === 'rows') return ITEM_BYTES + rowsBytes(reply.rows);
   if (reply.kind === 'digests') return ITEM_BYTES + reply.digests.byteLength;
-  if (reply.kind === 'keys')
+  if (reply.kind === 'records')
+    return reply.records.reduce((sum, record) => sum + transferBytes(record.key, record), ITEM_BYTES);
+  if (reply.kind === 'keys' || reply.kind === 'recent')
     return reply.keys.reduce((sum, { key }) => sum + key.length * UNIT_BYTES + ITEM_BYTES, ITEM_BYTES);
   if (reply.kind === 'ahead') return reply.keys.reduce((sum, key) => sum + key.length * UNIT_BYTES, ITEM_BYTES);
   return ITEM_BYTES;

@@ -4,7 +4,9 @@ import { NO_BALLOT, NODE_NAME_LENGTH_MAX, type Ballot } from '../../core/registe
 import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples.js';
 import { DEPTH, LEAVES } from '../../core/repair/merkle-tree.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
-import { KEY_BYTES_MAX, LIST_BATCH_MAX } from '../../core/defaults.js';
+import { KEY_BYTES_MAX, LIST_BATCH_MAX, STREAM_PAGE_BYTES_MAX, STREAM_PAGE_KEYS_MAX } from '../../core/defaults.js';
+import { RECENT_DEPTH_MAX } from '../../core/repair/recent-changes.js';
+import type { StreamedRecord } from '../../core/register/replica-catch-up.js';
 import { POLICIES, type PolicyState } from '../../core/policy.js';
 import type { BackgroundMessage, RepairReply } from '../../core/repair/repair-message.js';
 import type { PeerMessage, PeerReply } from '../../core/register/peer-message.js';
@@ -146,7 +148,21 @@ export const repairRequests = messageCodec<BackgroundMessage>({
     digestOnly: flag,
     check: optional(checkField),
   },
+  recent: {
+    group: homeSet,
+    leaves: list(uint(LEAVES - 1), NODES_MAX),
+    depth: uint(RECENT_DEPTH_MAX),
+    hashes: list(uint(0xffff_ffff), NODES_MAX * RECENT_DEPTH_MAX),
+  },
+  stream: {
+    groups: list(homeSet, GROUPS_MAX),
+    after: text(KEY_BYTES_MAX),
+    limit: uint(STREAM_PAGE_KEYS_MAX),
+    bytesMax: uint(STREAM_PAGE_BYTES_MAX),
+  },
 });
+
+const keyBallots = list(group<KeyBallot>({ key: keyField, accepted: ballotField }), KEYS_MAX);
 
 export const repairReplies = messageCodec<RepairReply>({
   inspected: {
@@ -162,7 +178,7 @@ export const repairReplies = messageCodec<RepairReply>({
   policy: { stand },
   barrier: { done: flag, permille: uint(1_000), keys: uint() },
   digests: { digests: wordsField },
-  keys: { keys: list(group<KeyBallot>({ key: keyField, accepted: ballotField }), KEYS_MAX) },
+  keys: { keys: keyBallots },
   declined: { reason },
   acknowledged: {
     writes: list(group<AcknowledgedWrite>({ version: versionField, at: micros }), ACKNOWLEDGED_KEPT),
@@ -179,6 +195,17 @@ export const repairReplies = messageCodec<RepairReply>({
     mark: markField,
     isChecked: flag,
     created: optional(createdField),
+  },
+  recent: { keys: keyBallots, remainders: wordsField },
+  records: {
+    records: list(
+      group<StreamedRecord>({ key: keyField, accepted: ballotField, state: optional(state), maxOpTime: micros }),
+      STREAM_PAGE_KEYS_MAX,
+    ),
+    through: optional(keyField),
+    scanned: uint(),
+    scannedValues: uint(),
+    storedValues: uint(),
   },
 });
 

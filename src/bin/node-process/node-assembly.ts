@@ -276,6 +276,10 @@ export class NodeAssembly {
       onStand: announce,
       onLayout: announce,
       onRemoved,
+      transferLimits: {
+        activeMs: () => performance.eventLoopUtilization().active,
+        bytesPerSecond: topology.rebalanceBytesPerSecond,
+      },
       counterfactualShare: topology.counterfactuals ?? COUNTERFACTUAL_SHARE,
     });
   }

@@ -159,6 +159,12 @@ export const CLUSTER_SCHEMA: Schema = {
       default: false,
       description: 'true to accept connections from other machines without TLS or authentication, otherwise false',
     },
+    rebalanceBytesPerSecond: {
+      type: 'integer',
+      minimum: 10_000,
+      description:
+        'The most bytes per second that one node receives in the bulk copy of a rebalance or recovery. Unlimited by default.',
+    },
     counterfactuals: {
       type: 'number',
       minimum: 0,

@@ -56,6 +56,8 @@ export interface Topology {
   readonly nodes: readonly NodeTopology[];
   /** Fraction of requests sampled to measure latency and staleness at the other levels. Default 0.01; 0 disables it. */
   readonly counterfactuals?: number | undefined;
+  /** The most that one node receives in the bulk copy of a rebalance or recovery. Unlimited by default. */
+  readonly rebalanceBytesPerSecond?: number | undefined;
   /** The rate limit per client and node. Unlimited by default. */
   readonly clientLimit?: ClientLimit | undefined;
   /** Enables mutual TLS on all gRPC connections. They are plaintext by default. */

@@ -28,6 +28,8 @@ interface StatusDetails {
    */
   readonly compared: number;
   readonly peers: number;
+  /** The estimated time left in the bulk copy from the current peer. */
+  readonly remainingMs?: number | undefined;
 }
 
 export function memberStatusOf(phase: MemberPhase, obstacle: StatusDetails): MemberStatus {
@@ -36,7 +38,7 @@ export function memberStatusOf(phase: MemberPhase, obstacle: StatusDetails): Mem
 }
 
 /** Explains why a node in this phase does not vote. Returns '' for a voter. */
-function reasonOf(phase: MemberPhase, { silent, doubt }: StatusDetails, learnt: number): string {
+function reasonOf(phase: MemberPhase, { silent, doubt, remainingMs }: StatusDetails, learnt: number): string {
   const names = silent.join(', ');
   switch (phase) {
     case 'voting':
@@ -48,6 +50,12 @@ function reasonOf(phase: MemberPhase, { silent, doubt }: StatusDetails, learnt: 
     case 'in doubt':
       return `the node may have lost data (${doubt}), and too few voters are available to recover from; unreachable: ${names || 'none'}`;
     case 'learning':
-      return `the node may have lost data (${doubt}) and is recovering from its peers: ${Math.floor(learnt * 100)} % compared`;
+      return `the node may have lost data (${doubt}) and is recovering from its peers: ${Math.floor(learnt * 100)} % compared${timeLeft(remainingMs)}`;
   }
+}
+
+function timeLeft(remainingMs: number | undefined): string {
+  if (remainingMs === undefined) return '';
+  const seconds = Math.ceil(remainingMs / 1_000);
+  return `, about ${seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`} of copying left`;
 }

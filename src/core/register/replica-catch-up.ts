@@ -11,6 +11,28 @@ export interface TransferredRecord {
   readonly maxOpTime: Micros;
 }
 
+export interface StreamedRecord extends TransferredRecord {
+  readonly key: string;
+}
+
+/** The approximate encoded size of a record's ballot, version and timestamps. */
+const RECORD_OVERHEAD_BYTES = 128;
+
+/** Estimates a record's size on the wire. */
+export function transferBytes(key: string, { state }: TransferredRecord): number {
+  return key.length + (state?.size ?? 0) + RECORD_OVERHEAD_BYTES;
+}
+
+/**
+ * Applies a record of a learner's bulk copy (rule 18h). The learner's floor does not apply: it would reject every record
+ * older than the last purged tombstone, and the learner does not vote on the key before it is settled.
+ */
+export function mergeForCopy(before: ReplicaRecord, copied: TransferredRecord, floor: Ballot): ReplicaRecord {
+  const { accepted, state, maxOpTime } = copied;
+  if (state === null || !isNone(before.accepted)) return mergeForCatchUp(before, copied, floor);
+  return { promised: accepted, accepted, state, maxOpTime };
+}
+
 /** Applies a peer's record as a normal accept (rule 2d). The local WAL is intact, so local promises still hold. */
 export function mergeForCatchUp(
   before: ReplicaRecord,

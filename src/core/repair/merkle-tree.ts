@@ -86,6 +86,27 @@ export class MerkleTree {
     return this.#sums[at] !== 0 || this.#sums[at + 1] !== 0;
   }
 
+  /** Returns the concatenated digests that these leaves would have without the given records. */
+  leavesWithout(
+    leaves: readonly number[],
+    records: readonly { readonly key: string; readonly accepted: Ballot }[],
+  ): Uint32Array {
+    const digests = new Uint32Array(leaves.length * DIGEST_WORDS);
+    const offsets = new Map(leaves.map((leaf, index) => [leaf, index * DIGEST_WORDS]));
+    for (const [leaf, at] of offsets) {
+      const from = (FIRST[DEPTH]! + leaf) * DIGEST_WORDS;
+      digests.set(this.#sums.subarray(from, from + DIGEST_WORDS), at);
+    }
+    for (const { key, accepted } of records) {
+      const hash = leafHashOf(key);
+      const at = offsets.get(leafAt(hash));
+      if (at === undefined || isNone(accepted)) continue;
+      digests[at] = digests[at]! - lane(hash, accepted);
+      digests[at + 1] = digests[at + 1]! - lane(hashText(key, SECOND_SEED), accepted);
+    }
+    return digests;
+  }
+
   /** Returns the concatenated child digests of the given nodes. Level 0 is the root. */
   children(level: number, nodes: readonly number[]): Uint32Array {
     const words = FAN_OUT * DIGEST_WORDS;

@@ -7,7 +7,7 @@ import type { Ballot, Micros } from '../register/ballot.js';
 import type { TimedWrite } from '../live/peer-latency-samples.js';
 import type { KeyBallot } from './merkle-comparison.js';
 import type { PolicyState } from '../policy.js';
-import type { TransferredRecord } from '../register/replica-catch-up.js';
+import type { StreamedRecord, TransferredRecord } from '../register/replica-catch-up.js';
 import type { RangeMessage, RangeReply } from '../scan/range-rows.js';
 import type { State } from '../register/state.js';
 import type { VoterId, MembershipConfig } from '../members/membership-config.js';
@@ -41,6 +41,22 @@ export type RepairRequest =
   | { readonly kind: 'children'; readonly group: string; readonly level: number; readonly nodes: readonly number[] }
   /** Request the keys and accepted ballots in these Merkle leaves. */
   | { readonly kind: 'leaves'; readonly group: string; readonly leaves: readonly number[] }
+  /** Like `leaves`, but only for the keys with these `hashes` and the receiver's `depth` latest changes per leaf. */
+  | {
+      readonly kind: 'recent';
+      readonly group: string;
+      readonly leaves: readonly number[];
+      readonly depth: number;
+      readonly hashes: readonly number[];
+    }
+  /** Scan at most `limit` records after the key `after`, and return those of these replica sets (rule 18h). */
+  | {
+      readonly kind: 'stream';
+      readonly groups: readonly string[];
+      readonly after: string;
+      readonly limit: number;
+      readonly bytesMax: number;
+    }
   /** Reconcile all divergent keys for this policy epoch. The sender polls until the work is done (rule 19). */
   | { readonly kind: 'barrier'; readonly epoch: number }
   /** Send the sender's policy status and request the receiver's. */
@@ -80,6 +96,19 @@ export type RepairReply =
   | { readonly kind: 'barrier'; readonly done: boolean; readonly permille: number; readonly keys: number }
   | { readonly kind: 'digests'; readonly digests: Uint32Array }
   | { readonly kind: 'keys'; readonly keys: readonly KeyBallot[] }
+  /** `remainders` holds the digest of each requested leaf without the listed keys. */
+  | { readonly kind: 'recent'; readonly keys: readonly KeyBallot[]; readonly remainders: Uint32Array }
+  | {
+      readonly kind: 'records';
+      readonly records: readonly StreamedRecord[];
+      /** The last key scanned; null at the end of the store. */
+      readonly through: string | null;
+      /** The records scanned for this page, including those of other replica sets. */
+      readonly scanned: number;
+      /** How many of the scanned records, and of all stored records, have a value. They measure progress. */
+      readonly scannedValues: number;
+      readonly storedValues: number;
+    }
   /** The recently acknowledged writes, and the replica delays of the node's last sampled write. */
   | {
       readonly kind: 'acknowledged';

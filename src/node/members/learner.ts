@@ -6,9 +6,15 @@
  */
 import { ANTI_ENTROPY_KEYS, ANTI_ENTROPY_CONCURRENCY, LINK_QUEUE_BYTES_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
-import { mergeForCatchUp, mergeForLearner } from '../../core/register/replica-catch-up.js';
+import {
+  mergeForCatchUp,
+  mergeForCopy,
+  mergeForLearner,
+  transferBytes,
+  type TransferredRecord,
+} from '../../core/register/replica-catch-up.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
-import type { Arc, Ring } from '../../core/ring.js';
+import { MEMBERSHIP_KEY, type Arc, type Ring } from '../../core/ring.js';
 import { requestFromPeer, requestFromReplica } from '../repair/peer-request.js';
 import { forEachLimited } from '../repair/for-each-limited.js';
 import type { TransferThrottle } from '../repair/transfer-throttle.js';
@@ -16,6 +22,9 @@ import type { KeyRepair } from '../repair/key-repair.js';
 import { TreeComparison, type RepairAction } from '../repair/tree-comparison.js';
 import type { MerkleIndex } from '../repair/merkle-index.js';
 import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { groupsToStream, RangeStream } from './range-stream.js';
+
+type MergeRule = typeof mergeForCatchUp;
 
 interface LearnerDeps {
   readonly context: CoordinatorContext;
@@ -41,7 +50,7 @@ export interface SyncTask {
   /**
    * The synchronization mode:
    * - `latest`: fetch the peer's newer records and keep the local promises.
-   * - `copied`: repeat `latest` until few keys change between passes.
+   * - `copied`: copy in bulk as a learner, and repeat until few keys change between passes.
    * - `settled`: replace local records with those that a majority of voters agrees on.
    * - `agreed`: fetch nothing, but make the voters, including this node, agree on each key.
    * - `given`: send records that only this node has to the peer. Writes that lose go into its conflict ledger.
@@ -61,12 +70,21 @@ const REPEAT_COPY_THRESHOLD = 1_000;
  */
 const SETTLED_KEPT_MAX = 500_000;
 
+/** The fraction of a task's progress that its range stream accounts for. */
+const STREAM_WEIGHT = 0.9;
+
 export class Learner {
   /** Number of records fetched from peers since startup. */
   learnt = 0;
   #bytes = 0;
   readonly #deps: LearnerDeps;
   #comparison: TreeComparison | undefined;
+  /** The range streams of this membership epoch. A task that is retried resumes its stream. */
+  #streams: RangeStream[] = [];
+  /** The range stream of the running task. */
+  #stream: RangeStream | undefined;
+  /** The membership epoch in which the running task began. */
+  #taskEpoch = 0;
   /** Whether the running Merkle tree comparison repeats an earlier pass over the same key ranges. */
   #isRepeatPass = false;
   /**
@@ -92,49 +110,97 @@ export class Learner {
 
   /** Progress of the running synchronization, 0 to 1. Stays at 1 during repeat passes over the same keys. */
   get progress(): number {
-    return this.#isRepeatPass ? 1 : (this.#comparison?.progress ?? 0);
+    const compared = this.#isRepeatPass ? 1 : (this.#comparison?.progress ?? 0);
+    return this.#stream === undefined
+      ? compared
+      : STREAM_WEIGHT * this.#stream.progress + (1 - STREAM_WEIGHT) * compared;
   }
 
-  /** Forgets which keys were confirmed with a majority, if the membership epoch has changed since. */
+  /** The estimated time left in the running range stream, if there is one. */
+  get remainingMs(): number | undefined {
+    return this.#stream?.remainingMs;
+  }
+
+  /** Forgets the range streams and the keys confirmed with a majority, if the membership epoch has changed since. */
   forgetEarlier(): void {
     const epoch = this.#deps.epoch();
-    if (epoch !== this.#settled.epoch) this.#settled = { epoch, keys: new Set() };
+    if (epoch === this.#settled.epoch) return;
+    this.#settled = { epoch, keys: new Set() };
+    this.#streams = [];
   }
 
   /** Runs a synchronization task. `done` receives true if every key was synchronized. */
   learn(lesson: SyncTask, done: (whole: boolean) => void): void {
     this.#isRepeatPass = false;
+    this.#stream = this.#comparison = undefined;
+    this.#taskEpoch = this.#deps.epoch();
     if (!this.#deps.trees.forest.isComplete) return done(false);
     if (lesson.until === 'given') return this.#compare(lesson, done);
-    if (lesson.until === 'copied') return this.#copy(lesson, Infinity, done);
+    if (lesson.until === 'copied') return this.#copy(lesson, done);
     if (lesson.until !== 'settled') return this.#learnOnce(lesson, done);
     // Copy in bulk first, so that few keys are left to confirm with a majority, which delays client requests
     // (docs/protocol.md rule 18h).
-    this.#copy(lesson, 0, (isWhole) => {
+    this.#copy(lesson, (isWhole) => {
       if (isWhole) this.#learnOnce(lesson, done);
       else done(false);
     });
   }
 
-  /**
-   * Copies newer records from the peer, repeating while each pass fetches less than half as many as the previous one
-   * (`before`). Pass 0 to copy only once.
-   */
-  #copy(lesson: SyncTask, before: number, done: (whole: boolean) => void): void {
-    const began = this.learnt;
+  /** Streams the ranges that are mostly missing, then fetches the remaining newer records by comparing Merkle trees. */
+  #copy(task: SyncTask, done: (whole: boolean) => void): void {
     const epoch = this.#deps.epoch();
     // Skip ranges copied in this membership epoch or the previous one: a rebalance copies keys in one epoch and
     // confirms them with a majority in the next.
-    const isMeant = (arc: Arc): boolean =>
-      lesson.isMeant(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
-    const arcs = this.#deps.ring.arcs.filter(isMeant);
-    this.#compare({ ...lesson, isMeant, until: 'latest' }, (isWhole) => {
-      const taken = this.learnt - began;
-      this.#isRepeatPass = arcs.length > 0;
-      if (isWhole && taken >= REPEAT_COPY_THRESHOLD && taken < before / 2) return this.#copy(lesson, taken, done);
-      if (isWhole) for (const { group } of arcs) this.#copied.set(group, epoch);
-      done(isWhole);
+    const isMeant = (arc: Arc): boolean => task.isMeant(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
+    const groups = this.#deps.trees.forest.groupsOf(isMeant);
+    const copy: SyncTask = { peer: task.peer, isMeant, until: 'copied' };
+    const pass = (takenBefore: number): void => {
+      const began = this.learnt;
+      this.#compare(copy, (isWhole) => {
+        const taken = this.learnt - began;
+        this.#isRepeatPass = groups.length > 0;
+        if (isWhole && taken >= REPEAT_COPY_THRESHOLD && taken < takenBefore / 2) return pass(taken);
+        if (isWhole) for (const group of groups) this.#copied.set(group, epoch);
+        done(isWhole);
+      });
+    };
+    this.#streamMissing(task.peer, groups, (isComplete) => (isComplete ? pass(Infinity) : done(false)));
+  }
+
+  #streamMissing(peer: string, groups: readonly string[], done: (isComplete: boolean) => void): void {
+    const { context, ring } = this.#deps;
+    if (!context.links.supports(peer, 'rangeStreams')) return done(true);
+    this.forgetEarlier();
+    const streams = this.#streams;
+    const run = (stream: RangeStream): void => {
+      this.#stream = stream;
+      const others = groups.filter((group) => !stream.groups.includes(group));
+      stream.run(
+        peer,
+        (record, stored) => this.#store(record.key, record, this.#copyRule, stored),
+        (isComplete) => (isComplete ? this.#streamMissing(peer, others, done) : done(false)),
+      );
+    };
+    const begun = streams.find((stream) => stream.groups.every((group) => groups.includes(group)));
+    if (begun !== undefined) return run(begun);
+    // The membership configuration is a single key, which is not worth a scan of the peer's store.
+    const candidates = groups.filter((group) => group !== ring.arcOf(MEMBERSHIP_KEY).group);
+    groupsToStream(this.#deps, peer, candidates, (selected) => {
+      if (selected === undefined || selected.length === 0) return done(selected !== undefined);
+      const stream = new RangeStream(this.#deps, selected);
+      streams.unshift(stream);
+      run(stream);
     });
+  }
+
+  /** Once the epoch has changed, this node may no longer be a learner, so its floor and its promises apply. */
+  readonly #copyRule: MergeRule = (before, record, floor) =>
+    (this.#deps.epoch() === this.#taskEpoch ? mergeForCopy : mergeForCatchUp)(before, record, floor);
+
+  #store(key: string, record: TransferredRecord, rule: MergeRule, done: () => void): void {
+    this.learnt += 1;
+    this.#bytes += record.state?.size ?? 0;
+    this.#deps.context.replica.learn(key, (before, floor) => rule(before, record, floor), done);
   }
 
   #learnOnce(lesson: SyncTask, done: (whole: boolean) => void): void {
@@ -192,6 +258,7 @@ export class Learner {
           mended(isTaken);
         });
       };
+    const onlyPulls = lesson.until === 'latest' || lesson.until === 'copied';
     this.#comparison = new TreeComparison({
       context,
       trees,
@@ -200,7 +267,7 @@ export class Learner {
       youngFrom: Infinity,
       portions: REQUEST_SIZES,
       atOnce: () => this.#concurrency,
-      repairsOf: ({ push, pull }) => [...(lesson.until === 'latest' ? [] : push), ...pull].map(repairOf),
+      repairsOf: ({ push, pull }) => [...(onlyPulls ? [] : push), ...pull].map(repairOf),
       onEnd: done,
     });
     this.#comparison.begin();
@@ -237,14 +304,9 @@ export class Learner {
     const settled = until === 'settled';
     requestFromPeer(context, peer, { kind: 'record', key, settled }, 'record', (reply) => {
       if (reply === undefined) return done(false);
-      this.learnt += 1;
-      this.#bytes += reply.state?.size ?? 0;
-      const rule = settled ? mergeForLearner : mergeForCatchUp;
-      context.replica.learn(
-        key,
-        (before, floor) => rule(before, reply, floor),
-        () => done(true),
-      );
+      const taken = (): void => done(true);
+      if (until !== 'copied') return this.#store(key, reply, settled ? mergeForLearner : mergeForCatchUp, taken);
+      this.#store(key, reply, this.#copyRule, () => throttle.received(transferBytes(key, reply), taken));
     });
   }
 }

@@ -102,7 +102,14 @@ export class MemberLifecycle {
   get standing(): MemberStatus {
     const compared = this.#learnt.size + (this.#isBusy ? this.#deps.learner.progress : 0);
     const peers = this.#deps.ring.nodes.length - 1;
-    return memberStatusOf(this.#phase, { silent: this.#reports.silent, doubt: this.#doubt, compared, peers });
+    const { remainingMs } = this.#deps.learner;
+    return memberStatusOf(this.#phase, {
+      silent: this.#reports.silent,
+      doubt: this.#doubt,
+      compared,
+      peers,
+      remainingMs,
+    });
   }
 
   get learnt(): number {

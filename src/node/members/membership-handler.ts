@@ -23,7 +23,7 @@ interface MembershipHandlerDeps extends MajorityRecordDeps {
 type Done = (reply: RepairReply) => void;
 
 /** Merkle tree requests are served before this node votes, because all nodes may be starting at the same time. */
-const MERKLE_REQUESTS: readonly RepairRequest['kind'][] = ['roots', 'children', 'leaves'];
+const MERKLE_REQUESTS: readonly RepairRequest['kind'][] = ['roots', 'children', 'leaves', 'recent'];
 
 /** Maximum time that copying is postponed per rebalance step, so that a crash-looping node cannot block it forever. */
 const POSTPONE_MS_MAX = 2 * SLOW_START_MS;
@@ -56,7 +56,7 @@ export class MembershipHandler {
   #isPostponed(from: string, request: RepairRequest): boolean {
     const { ring, context, throttle, epoch } = this.parts;
     if (!ring.isCopying || !context.links.isVoter(from)) return false;
-    const groups = request.kind === 'roots' ? request.groups : request.kind === 'leaves' ? [request.group] : [];
+    const groups = 'groups' in request ? request.groups : 'leaves' in request ? [request.group] : [];
     if (!groups.some((group) => this.#learns(from, group)) || !this.#isAnyCold || !throttle.isBusy) return false;
     const nowMs = context.clock.monotonicMs();
     if (this.#postponed?.epoch !== epoch()) this.#postponed = { epoch: epoch(), untilMs: nowMs + POSTPONE_MS_MAX };
@@ -84,7 +84,8 @@ export class MembershipHandler {
    */
   #mayThrottle(from: string, request: RepairRequest): boolean {
     const { ring, members } = this.parts;
-    if (request.kind !== 'leaves' && request.kind !== 'record') return false;
+    if (request.kind === 'stream') return true;
+    if (request.kind !== 'leaves' && request.kind !== 'recent' && request.kind !== 'record') return false;
     if (members.seats.learner?.node === from) return true;
     return this.#learns(from, request.kind === 'record' ? ring.arcOf(request.key).group : request.group);
   }

@@ -49,7 +49,8 @@ export class Rebalancer {
   readonly #turns = new PeerRoundRobin();
   readonly #outage = new OutageTimer();
   #askedMs = -Infinity;
-  #isLearning = false;
+  /** The peer that this node is synchronizing with. */
+  #source: string | undefined;
   #isAsking = false;
   #isChanging = false;
   #timer: Timer | undefined;
@@ -144,22 +145,29 @@ export class Rebalancer {
   get #permille(): number {
     const { ring, learner } = this.#deps;
     const all = ring.arcs.filter((arc) => this.#hasWorkFor(arc)).length;
-    const left = this.#remainingRanges.length;
-    if (left === 0) return 1_000;
-    return Math.min(999, Math.floor((1_000 * (all - left)) / all + (this.#isLearning ? learner.progress * 500 : 0)));
+    const left = this.#remainingRanges;
+    if (left.length === 0) return 1_000;
+    const { node } = this.#deps.context.self;
+    const progressWith = (home: string): number => {
+      if (home === node || this.#learnt.has(home)) return 1;
+      return home === this.#source ? learner.progress : 0;
+    };
+    let done = all - left.length;
+    for (const arc of left) for (const home of arc.homes) done += progressWith(home) / this.#needed(arc);
+    return Math.min(999, Math.floor((1_000 * done) / all));
   }
 
   #learn(): void {
     const { learner, members, context } = this.#deps;
     const left = this.#remainingRanges;
     const { node } = context.self;
-    if (this.#isLearning) return;
+    if (this.#source !== undefined) return;
     const homes = new Set(left.flatMap((arc) => arc.homes));
     const isAsked = (home: string): boolean =>
       home !== node && !this.#learnt.has(home) && context.links.reachable(home);
     const peer = this.#turns.next([...homes].filter(isAsked));
     if (peer === undefined) return;
-    this.#isLearning = true;
+    this.#source = peer;
     const epoch = this.#epoch;
     const lessons = this.#syncTasksFor(peer);
     const next = (): void => {
@@ -167,11 +175,11 @@ export class Rebalancer {
       if (lesson !== undefined) {
         learner.learn(lesson, (isWhole) => {
           if (isWhole) next();
-          else this.#isLearning = false;
+          else this.#source = undefined;
         });
         return;
       }
-      this.#isLearning = false;
+      this.#source = undefined;
       if (epoch !== members.seats.epoch) return;
       this.#learnt.add(peer);
       this.poll();

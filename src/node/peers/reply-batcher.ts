@@ -84,6 +84,7 @@ export class ReplyBatcher implements ReplySink {
 
 function isBulk(answer: PeerAnswer): boolean {
   const reply = 'reply' in answer ? answer.reply : answer;
+  if (reply.kind === 'records') return true;
   if (reply.kind === 'rows') return rowsBytes(reply.rows) > LARGE_VALUE_BYTES;
   const bytes = reply.kind === 'value' ? reply.value?.length : 'state' in reply ? reply.state?.valueLength : 0;
   return (bytes ?? 0) > LARGE_VALUE_BYTES;

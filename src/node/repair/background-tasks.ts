@@ -18,7 +18,9 @@ import type { MetadataCodec } from '../../ports/codecs.js';
 import type { Store, SummaryChange } from '../../ports/store.js';
 import { AntiEntropy } from './anti-entropy.js';
 import type { Acknowledged } from '../live/counterfactual-sampler.js';
-import { TransferThrottle } from './transfer-throttle.js';
+import { answerStream } from '../members/stream-source.js';
+import { answerRecent } from './recent-listing.js';
+import { TransferThrottle, type TransferLimits } from './transfer-throttle.js';
 import { HintedHandoff } from './hinted-handoff.js';
 import { requestFromPeer } from './peer-request.js';
 import { ExpirySweeper } from './expiry-sweeper.js';
@@ -46,6 +48,7 @@ interface BackgroundDeps {
   readonly acknowledgedOf: (key: string) => Acknowledged;
   /** Returns the number of client requests served so far, as coordinator or replica. */
   readonly calls: () => number;
+  readonly transferLimits: TransferLimits | undefined;
   /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
   readonly onStand: (stand: PolicyState) => void;
   /** Called if the store cannot be read. */
@@ -75,7 +78,7 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     this.#watermarks = new RepairWatermarks(memory.marks);
     // Building the Merkle trees is urgent, because a restarted peer needs them to catch up.
     const isUrgent = (): boolean => !ring.isCopying || !this.trees.forest.isComplete;
-    this.throttle = new TransferThrottle(context.clock, parts.calls, isUrgent);
+    this.throttle = new TransferThrottle(context.clock, parts.calls, isUrgent, parts.transferLimits);
     this.trees = new MerkleIndex({ ...parts, throttle: this.throttle });
     this.keyRepair = new KeyRepair(context, ring);
     this.#hints = new HintedHandoff({ context, store, codec, keyRepair: this.keyRepair });
@@ -161,6 +164,12 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
         this.trees.keysOf(request.group, request.leaves, (keys) => {
           done({ kind: 'keys', keys });
         });
+        return;
+      case 'recent':
+        answerRecent(this.trees, request, done);
+        return;
+      case 'stream':
+        answerStream({ ...this.#deps, trees: this.trees }, request, done);
         return;
       case 'policy':
         this.policy.hear(request.stand, (stand) => {

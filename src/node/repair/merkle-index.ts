@@ -6,6 +6,7 @@ import { KeyCounter } from '../../core/live/key-counter.js';
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { isAhead } from '../../core/register/replica-catch-up.js';
 import { MerkleForest } from '../../core/repair/merkle-forest.js';
+import { RecentChanges } from '../../core/repair/recent-changes.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import { groupAfter, keeps, type Ring } from '../../core/ring.js';
 import { emptyRecord, type ReplicaRecord } from '../../core/register/register.js';
@@ -38,6 +39,7 @@ export class MerkleIndex {
   forest: MerkleForest;
   /** Uses the scan that builds the trees, so that counting keys needs no disk reads of its own. */
   keys = new KeyCounter();
+  readonly recent = new RecentChanges();
   readonly #deps: MerkleIndexDeps;
   readonly #index: LeafIndex;
   readonly #ahead = new AheadKeys();
@@ -184,6 +186,7 @@ export class MerkleIndex {
     if (before.accepted === after.accepted) return;
     this.forest.wrote(key, this.#deps.ring.arcOf(key), before.accepted, after.accepted);
     this.keys.wrote(key, before.state?.hasValue === true, after.state?.hasValue === true);
+    this.recent.add(key);
     const [wasThere, isThere] = [!isNone(before.accepted), !isNone(after.accepted)];
     if (isThere && !wasThere && !this.#keeps(key)) {
       this.#hasForeign = true;
@@ -193,12 +196,17 @@ export class MerkleIndex {
   }
 
   /** Lists the keys in these Merkle tree leaves, each with its accepted ballot. */
-  keysOf(group: string, asked: readonly number[], done: (keys: readonly KeyBallot[]) => void): void {
+  keysOf(
+    group: string,
+    asked: readonly number[],
+    done: (keys: readonly KeyBallot[]) => void,
+    isWanted: (key: string) => boolean = () => true,
+  ): void {
     const keys: KeyBallot[] = [];
     const tree = this.forest.isComplete ? this.forest.tree(group) : undefined;
     const leaves = tree === undefined ? asked : asked.filter((leaf) => tree.hasKeys(leaf));
     const found = (ofAll: readonly string[], next: () => void): void => {
-      const here = ofAll.filter((key) => this.#deps.ring.arcOf(key).group === group);
+      const here = ofAll.filter((key) => isWanted(key) && this.#deps.ring.arcOf(key).group === group);
       this.#ballotsOf(here, (key, accepted) => keys.push({ key, accepted }), next);
     };
     this.#index.keysOf(leaves, found, () => done(keys));

@@ -1,8 +1,14 @@
 /**
- * Throttles rebalance and recovery transfers by pausing between slices of work, in proportion to client load. A learner
- * waits for each reply before it requests more, so the pauses slow every node involved. An idle node does not pause.
+ * Throttles rebalance and recovery transfers. While a node serves clients and its event loop is saturated, the transfer
+ * pauses between slices of work, but keeps a minimum share of the time. A learner waits for each reply before it
+ * requests more, so the pauses slow every node involved. An operator can also limit the bytes received per second.
  */
-import { COPY_PAUSE_FACTOR_MAX, TRANSFER_BUSY_CALLS_PER_SECOND, TRANSFER_PAUSE_FACTOR } from '../../core/defaults.js';
+import {
+  COPY_SHARE_MIN,
+  TRANSFER_BUSY_CALLS_PER_SECOND,
+  TRANSFER_SATURATION,
+  URGENT_TRANSFER_SHARE_MIN,
+} from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
 /** How long a throttled transfer runs between two pauses. */
@@ -10,19 +16,34 @@ const SLICE_MS = 50;
 /** Urgent work runs unthrottled for this long, so that a node recovers quickly from a brief outage. */
 const GRACE_MS = 1_000;
 /** Longest pause of a throttled transfer. It must stay well below the timeout of peer requests. */
-const PAUSE_MS_MAX = 2_500;
+const PAUSE_MS_MAX = 1_000;
 /** After this much idle time, the next request counts as the start of a new transfer. */
 const IDLE_RESET_MS = 3_000;
+/** The transfer's share of the time is multiplied by this after a saturated slice, and divided by it after any other. */
+const SHARE_STEP = 0.8;
+
+export interface TransferLimits {
+  /** Returns the total time for which the event loop has been active. Without it, the node never counts as saturated. */
+  readonly activeMs?: (() => number) | undefined;
+  /** The most that this node receives in a bulk copy. Unlimited by default. */
+  readonly bytesPerSecond?: number | undefined;
+}
 
 export class TransferThrottle {
+  readonly bytesPerSecond: number;
+  readonly #activeMs: () => number;
   /** Work queued during the current pause. Undefined when not paused. */
   #waiting: (() => void)[] | undefined;
-  #timer: Timer | undefined;
+  readonly #timers = new Set<Timer>();
+  #isStopped = false;
   #sliceFromMs = 0;
   #workedMs = -Infinity;
-  /** The last sample of the client request counter. */
-  #counted: { readonly atMs: number; readonly calls: number };
-  #wasBusy = 0;
+  /** The fraction of the time for which the transfer runs. */
+  #share = 1;
+  /** The time at which the rate limit covers all bytes received so far. */
+  #coveredMs = -Infinity;
+  #counters: { readonly atMs: number; readonly calls: number; readonly activeMs: number };
+  #load = { callsPerSecond: 0, utilization: 0 };
 
   /**
    * @param calls - Returns the number of client requests served so far.
@@ -32,59 +53,86 @@ export class TransferThrottle {
     private readonly clock: Clock,
     private readonly calls: () => number,
     private readonly isUrgent: () => boolean,
+    { activeMs = () => 0, bytesPerSecond = Infinity }: TransferLimits = {},
   ) {
-    this.#counted = { atMs: clock.monotonicMs(), calls: 0 };
+    this.bytesPerSecond = bytesPerSecond;
+    this.#activeMs = activeMs;
+    this.#counters = { atMs: clock.monotonicMs(), calls: 0, activeMs: activeMs() };
   }
 
-  /** Whether the client request rate is at least half of `TRANSFER_BUSY_CALLS_PER_SECOND`. */
+  /** Whether the client request rate is at least `TRANSFER_BUSY_CALLS_PER_SECOND`. */
   get isBusy(): boolean {
-    return this.#busy(this.clock.monotonicMs()) >= 0.5;
+    this.#sample(this.clock.monotonicMs());
+    return this.#load.callsPerSecond >= TRANSFER_BUSY_CALLS_PER_SECOND;
   }
 
   /** Runs `work` immediately, or after the pause if one is due. Order is preserved. */
   run(work: () => void): void {
+    if (this.#isStopped) return;
     if (this.#waiting === undefined) this.#pauseIfDue();
     if (this.#waiting === undefined) work();
     else this.#waiting.push(work);
   }
 
+  /** Counts bytes of a bulk copy, and calls `next` once the rate limit allows more. */
+  received(bytes: number, next: () => void): void {
+    const nowMs = this.clock.monotonicMs();
+    const costMs = (1_000 * bytes) / this.bytesPerSecond;
+    this.#coveredMs = Math.max(this.#coveredMs + costMs, nowMs);
+    if (this.#coveredMs > nowMs) this.#later(this.#coveredMs - nowMs, next);
+    else next();
+  }
+
   /** Discards the queued work. */
   stop(): void {
-    this.#timer?.cancel();
+    this.#isStopped = true;
+    for (const timer of this.#timers) timer.cancel();
+  }
+
+  #later(delayMs: number, run: () => void): void {
+    if (this.#isStopped) return;
+    const timer = this.clock.setTimer(delayMs, () => {
+      this.#timers.delete(timer);
+      run();
+    });
+    this.#timers.add(timer);
   }
 
   #pauseIfDue(): void {
     const nowMs = this.clock.monotonicMs();
     if (nowMs - this.#workedMs > IDLE_RESET_MS) {
       this.#sliceFromMs = this.isUrgent() ? nowMs + GRACE_MS : nowMs;
-      this.#counted = { atMs: nowMs, calls: this.calls() };
+      this.#share = 1;
+      this.#sample(nowMs);
     }
     this.#workedMs = nowMs;
     const sliceMs = nowMs - this.#sliceFromMs;
     if (sliceMs < SLICE_MS) return;
     this.#sliceFromMs = nowMs;
-    const times = Math.min(
-      TRANSFER_PAUSE_FACTOR * this.#busy(nowMs),
-      this.isUrgent() ? TRANSFER_PAUSE_FACTOR : COPY_PAUSE_FACTOR_MAX,
-    );
-    const restMs = Math.min(PAUSE_MS_MAX, sliceMs * times);
-    if (restMs < SLICE_MS) return;
+    this.#sample(nowMs);
+    const isSaturated = this.#load.callsPerSecond > 0 && this.#load.utilization > TRANSFER_SATURATION;
+    const share = isSaturated ? this.#share * SHARE_STEP : this.#share / SHARE_STEP;
+    this.#share = Math.min(1, Math.max(share, this.isUrgent() ? URGENT_TRANSFER_SHARE_MIN : COPY_SHARE_MIN));
+    const pauseMs = Math.min(PAUSE_MS_MAX, sliceMs / this.#share - sliceMs);
+    if (pauseMs < 1) return;
     const waiting: (() => void)[] = (this.#waiting = []);
-    this.#timer = this.clock.setTimer(restMs, () => {
+    this.#later(pauseMs, () => {
       this.#waiting = undefined;
       this.#sliceFromMs = this.#workedMs = this.clock.monotonicMs();
       for (const work of waiting) work();
     });
   }
 
-  /** Returns the client request rate since the last sample, as a multiple of `TRANSFER_BUSY_CALLS_PER_SECOND`. */
-  #busy(nowMs: number): number {
-    const { atMs, calls } = this.#counted;
-    // Reuse the last result if it is recent. Requests arrive in batches, so a very short interval could make a busy
-    // node look idle.
-    if (nowMs - atMs < SLICE_MS) return this.#wasBusy;
-    this.#counted = { atMs: nowMs, calls: this.calls() };
-    const perSecond = ((this.#counted.calls - calls) * 1_000) / (nowMs - atMs);
-    return (this.#wasBusy = perSecond / TRANSFER_BUSY_CALLS_PER_SECOND);
+  /** Measures the load since the last sample. */
+  #sample(nowMs: number): void {
+    const { atMs, calls, activeMs } = this.#counters;
+    // Keep the last result if it is recent. Requests arrive in batches, so a very short interval could make a busy node
+    // look idle.
+    if (nowMs - atMs < SLICE_MS) return;
+    this.#counters = { atMs: nowMs, calls: this.calls(), activeMs: this.#activeMs() };
+    this.#load = {
+      callsPerSecond: ((this.#counters.calls - calls) * 1_000) / (nowMs - atMs),
+      utilization: (this.#counters.activeMs - activeMs) / (nowMs - atMs),
+    };
   }
 }

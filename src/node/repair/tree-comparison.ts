@@ -12,11 +12,13 @@ import {
   type MerkleComparisonOptions,
   type MerkleStep,
 } from '../../core/repair/merkle-comparison.js';
+import { RECENT_DEPTH_MAX } from '../../core/repair/recent-changes.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Arc } from '../../core/ring.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import { requestFromPeer } from './peer-request.js';
 import { forEachLimited } from './for-each-limited.js';
+import { listRecent, type Listing } from './recent-listing.js';
 import type { MerkleIndex } from './merkle-index.js';
 
 /** Repairs one key and calls back once with whether it succeeded. */
@@ -50,9 +52,14 @@ const LISTS: MerkleComparisonOptions = {
   leavesPerListMax: ANTI_ENTROPY_LEAVES_MAX,
 };
 
+/** How many of a differing leaf's most recently changed keys are listed, in successive attempts. */
+const LISTING_DEPTHS = [1, 3, RECENT_DEPTH_MAX, Infinity];
+
 export class TreeComparison {
   readonly #options: TreeComparisonOptions;
   readonly #comparison: MerkleComparison;
+  /** Leaves per request, by listing depth. */
+  readonly #batchSizes = new Map<number, number>();
   #failedRepairs = 0;
 
   constructor(options: TreeComparisonOptions) {
@@ -91,14 +98,50 @@ export class TreeComparison {
   }
 
   #list(group: string, leaves: readonly number[]): void {
-    const { context, trees, peer, youngFrom, repairsOf, onEnd } = this.#options;
+    const { context, peer } = this.#options;
+    const depths = context.links.supports(peer, 'recentChanges') ? LISTING_DEPTHS : [Infinity];
+    this.#resolve(group, leaves, depths, (keys) => this.#perform(this.#comparison.onListed(keys)));
+  }
+
+  /**
+   * Repairs the leaves that a listing at the first depth resolves, and tries the other depths on the rest. `done`
+   * receives the number of keys read at the first depth.
+   */
+  #resolve(group: string, leaves: readonly number[], depths: readonly number[], done: (keys: number) => void): void {
+    const { youngFrom, repairsOf, onEnd } = this.#options;
+    this.#listing(group, leaves, depths[0]!, (listing) => {
+      if (listing === undefined) return onEnd(false);
+      this.#repair(repairsOf(compareLeaf(listing.ours, listing.theirs, youngFrom)), () =>
+        this.#resolveInBatches(group, listing.unresolved, depths.slice(1), () => done(listing.keysRead)),
+      );
+    });
+  }
+
+  /** A deeper listing has more keys per leaf, so each depth adapts its own batch size. */
+  #resolveInBatches(group: string, leaves: readonly number[], depths: readonly number[], done: () => void): void {
+    if (leaves.length === 0) return done();
+    const { leavesPerList = ANTI_ENTROPY_LEAVES, keysPerList = ANTI_ENTROPY_KEYS } = this.#options.portions ?? LISTS;
+    const size = this.#batchSizes.get(depths[0]!) ?? leavesPerList;
+    const batch = leaves.slice(0, size);
+    this.#resolve(group, batch, depths, (keys) => {
+      this.#batchSizes.set(depths[0]!, Math.min(2 * size, Math.ceil((batch.length * keysPerList) / Math.max(keys, 1))));
+      this.#resolveInBatches(group, leaves.slice(size), depths, done);
+    });
+  }
+
+  #listing(
+    group: string,
+    leaves: readonly number[],
+    depth: number,
+    done: (listing: Listing | undefined) => void,
+  ): void {
+    if (depth !== Infinity) return listRecent(this.#options, { group, leaves, depth }, done);
+    const { context, trees, peer } = this.#options;
     requestFromPeer(context, peer, { kind: 'leaves', group, leaves }, 'keys', (reply) => {
-      if (reply === undefined) return onEnd(false);
-      trees.keysOf(group, leaves, (ours) => {
-        this.#repair(repairsOf(compareLeaf(ours, reply.keys, youngFrom)), () => {
-          this.#perform(this.#comparison.onListed(Math.max(ours.length, reply.keys.length)));
-        });
-      });
+      if (reply === undefined) return done(undefined);
+      trees.keysOf(group, leaves, (ours) =>
+        done({ ours, theirs: reply.keys, unresolved: [], keysRead: Math.max(ours.length, reply.keys.length) }),
+      );
     });
   }
 

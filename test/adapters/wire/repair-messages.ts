@@ -24,6 +24,8 @@ export const requests: readonly BackgroundMessage[] = [
   { kind: 'acknowledged', key: 'k' },
   { kind: 'range', range, limit: 1_000, valuesFrom: ['n1', 'n2'], digestOnly: false, check: null },
   { kind: 'range', range, limit: 1, valuesFrom: [], digestOnly: true, check: { from: '', to: 'b', since: mark } },
+  { kind: 'recent', group: 'n1 n2 n3', leaves: [0, 65_535], depth: 3, hashes: [1, 0xffff_ffff] },
+  { kind: 'stream', groups: ['n1 n2 n3'], after: '', limit: 512, bytesMax: 16_384 },
 ];
 
 export const replies: readonly RepairReply[] = [
@@ -76,5 +78,14 @@ export const replies: readonly RepairReply[] = [
     mark,
     isChecked: true,
     created: { first: 'a', last: 'b' },
+  },
+  { kind: 'recent', keys: [{ key: 'k', accepted: ballotAt(3) }], remainders: Uint32Array.of(0, 0xffff_ffff) },
+  {
+    kind: 'records',
+    records: [{ key: 'k', accepted: ballotAt(4), state, maxOpTime: 5 }],
+    through: 'l',
+    scanned: 2,
+    scannedValues: 1,
+    storedValues: 9,
   },
 ];

@@ -36,7 +36,7 @@ test('an idle cluster starts rebalancing immediately, even while its nodes are w
 });
 
 test('a busy cluster postpones rebalancing only until its nodes have warmed up', (t) => {
-  const ms = leavingMs(TRANSFER_BUSY_CALLS_PER_SECOND);
+  const ms = leavingMs(2 * TRANSFER_BUSY_CALLS_PER_SECOND);
   t.true(ms > 0.8 * SLOW_START_MS && ms < 1.2 * SLOW_START_MS, `${ms} ms`);
 });
 

@@ -27,6 +27,8 @@ export interface NetworkOptions {
    * Makes replicas answer each key of a batch individually, instead of with one acknowledgement for the whole batch.
    */
   byKey: boolean;
+  /** The wire version that links report, which selects the repair and rebalance messages. Default: the newest. */
+  wireVersion?: number;
 }
 
 /** Transforms frames in transit: either passes them through, or encodes and decodes them. */
@@ -101,7 +103,7 @@ export class SimNetwork {
         for (const peer of to) this.#send(node, peer, frame);
       },
       queuedBytes: () => 0,
-      wireVersion: () => WIRE_VERSION_MAX,
+      wireVersion: () => this.options.wireVersion ?? WIRE_VERSION_MAX,
       reset: (peer) => {
         this.#drop(node, peer, 'reset', true);
       },

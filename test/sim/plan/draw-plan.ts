@@ -80,6 +80,7 @@ function drawUsualPlan(seed: number, scheduler: SchedulerKind | undefined): Plan
       lostWithLink: 0.5,
       ordered: random.chance(0.3),
       byKey: new Prng(seed, 'by key').chance(0.1),
+      ...(new Prng(seed, 'wire version').chance(0.15) && { wireVersion: 10 }),
     },
     codecs: random.chance(0.15),
     disk: {

@@ -1,0 +1,143 @@
+/**
+ * Copies whole key ranges from a peer in key order, so that both disks work sequentially (docs/protocol.md rule 18h).
+ * The copy is no snapshot and proves nothing: the Merkle tree comparison that follows finds whatever it missed.
+ */
+import { STREAM_PAGE_BYTES_MAX, STREAM_PAGE_KEYS_MAX } from '../../core/defaults.js';
+import { nextBatchSize } from '../../core/peers/batch-size.js';
+import { transferBytes, type StreamedRecord } from '../../core/register/replica-catch-up.js';
+import { DEPTH, DIGEST_WORDS } from '../../core/repair/merkle-tree.js';
+import type { RepairReply } from '../../core/repair/repair-message.js';
+import { forEachLimited } from '../repair/for-each-limited.js';
+import type { MerkleIndex } from '../repair/merkle-index.js';
+import { requestFromPeer } from '../repair/peer-request.js';
+import type { TransferThrottle } from '../repair/transfer-throttle.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+interface RangeStreamDeps {
+  readonly context: CoordinatorContext;
+  readonly trees: MerkleIndex;
+  readonly throttle: TransferThrottle;
+}
+
+type Page = Extract<RepairReply, { readonly kind: 'records' }>;
+/** Stores a record, and calls back once it is durable. */
+type StoreRecord = (record: StreamedRecord, done: () => void) => void;
+
+/** Pages start small and at most double, because the speed of the link and the size of the records are unknown. */
+const FIRST_PAGE = { limit: 2, bytesMax: 16 * 1024 };
+/** The tree nodes whose leaves are sampled to estimate how much of a range differs. */
+const SAMPLED_NODES = Array.from({ length: 16 }, (_, node) => node);
+/** A range is streamed if more than this fraction of the peer's sampled leaves differs. */
+const STREAMED_SHARE = 0.9;
+
+/** Selects the replica sets of which this node lacks so much that streaming beats comparing. Undefined on failure. */
+export function groupsToStream(
+  { context, trees }: RangeStreamDeps,
+  peer: string,
+  groups: readonly string[],
+  done: (selected: readonly string[] | undefined) => void,
+): void {
+  const selected: string[] = [];
+  let hasFailed = false;
+  const sample = (group: string, next: () => void): void => {
+    const isEmpty =
+      trees.forest
+        .tree(group)
+        ?.root()
+        .every((word) => word === 0) === true;
+    const [level, nodes] = isEmpty ? [0, [0]] : [DEPTH - 1, SAMPLED_NODES];
+    const request = { kind: 'children', group, level, nodes } as const;
+    requestFromPeer(context, peer, request, 'digests', (reply) => {
+      const ours = trees.forest.answer(request);
+      if (reply === undefined || ours === undefined) hasFailed = true;
+      else if (differingShare(ours, reply.digests) > STREAMED_SHARE) selected.push(group);
+      next();
+    });
+  };
+  forEachLimited(groups, SAMPLED_NODES.length, sample, () => done(hasFailed ? undefined : selected));
+}
+
+function differingShare(ours: Uint32Array, theirs: Uint32Array): number {
+  let [used, differing] = [0, 0];
+  for (let at = 0; at < theirs.length; at += DIGEST_WORDS) {
+    if (theirs[at] === 0) continue;
+    used += 1;
+    if (ours[at] !== theirs[at]) differing += 1;
+  }
+  return differing / Math.max(used, 1);
+}
+
+export class RangeStream {
+  /** The last key received; null at the end. All replicas use the same key order, so any of them can continue. */
+  #after: string | null = '';
+  #size = FIRST_PAGE;
+  #scannedValues = 0;
+  #storedValues = 0;
+  readonly #beganMs: number;
+
+  constructor(
+    private readonly deps: RangeStreamDeps,
+    readonly groups: readonly string[],
+  ) {
+    this.#beganMs = deps.context.clock.monotonicMs();
+  }
+
+  /** Fraction completed, 0 to 1. */
+  get progress(): number {
+    if (this.#after === null) return 1;
+    return this.#storedValues === 0 ? 0 : Math.min(1, this.#scannedValues / this.#storedValues);
+  }
+
+  /** The time left at the average speed so far. Undefined at the very start and at the end. */
+  get remainingMs(): number | undefined {
+    const { progress } = this;
+    if (progress < 0.01 || progress === 1) return undefined;
+    return ((this.deps.context.clock.monotonicMs() - this.#beganMs) * (1 - progress)) / progress;
+  }
+
+  /** Starts or resumes the copy. One page is stored while the next is fetched, so at most two are in memory. */
+  run(peer: string, store: StoreRecord, done: (isComplete: boolean) => void): void {
+    this.#size = FIRST_PAGE;
+    const step = (records: readonly StreamedRecord[]): void => {
+      let fetched: Page | undefined;
+      let running = 2;
+      const ended = (): void => {
+        running -= 1;
+        if (running > 0) return;
+        if (fetched === undefined) done(this.#after === null);
+        else step(fetched.records);
+      };
+      this.#fetch(peer, (page) => {
+        fetched = page;
+        ended();
+      });
+      forEachLimited(records, Infinity, store, ended);
+    };
+    step([]);
+  }
+
+  #fetch(peer: string, done: (page: Page | undefined) => void): void {
+    const { context, throttle } = this.deps;
+    if (this.#after === null) return done(undefined);
+    const request = { kind: 'stream', groups: this.groups, after: this.#after, ...this.#size } as const;
+    throttle.run(() => {
+      const sentMs = context.clock.monotonicMs();
+      requestFromPeer(context, peer, request, 'records', (page) => {
+        if (page === undefined) return done(undefined);
+        const bytes = page.records.reduce((sum, record) => sum + transferBytes(record.key, record), 0);
+        this.#after = page.through;
+        this.#scannedValues += page.scannedValues;
+        this.#storedValues = page.storedValues;
+        this.#resize(page.scanned, bytes, context.clock.monotonicMs() - sentMs);
+        throttle.received(bytes, () => done(page));
+      });
+    });
+  }
+
+  #resize(scanned: number, bytes: number, tookMs: number): void {
+    const max = Math.min(STREAM_PAGE_BYTES_MAX, this.deps.throttle.bytesPerSecond);
+    const bytesMax = nextBatchSize(bytes, tookMs, { min: FIRST_PAGE.bytesMax, max });
+    const limit = Math.ceil(scanned * Math.min(2, bytesMax / Math.max(bytes, 1)));
+    this.#size = { bytesMax, limit: Math.min(limit, STREAM_PAGE_KEYS_MAX) };
+  }
+}
