@@ -117,7 +117,7 @@ export interface Store {
   range(range: KeyRange, limit: number, done: Done<RangePage>): void;
   /**
    * Pages through all records in key order, including tombstones and records with only a Paxos promise. Pass '' as
-   * `after` to start.
+   * `after` to start. A page of large records may be shorter than `limit`.
    */
   scan(after: string, limit: number, done: Done<RecordPage>): void;
   /** Pages through the metadata entries with this name prefix, in byte order. Pass '' as `after` to start. */

@@ -56,6 +56,9 @@ export async function openLevelStore(options: LevelStoreOptions): Promise<Store>
  */
 const NEEDS_DRIVE_FLUSH = process.platform === 'darwin';
 
+/** A page of a scan ends once it exceeds this size, which bounds its memory if values are large. */
+const SCAN_BYTES_MAX = 4 * 1024 * 1024;
+
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
 class LevelStore implements Store {
@@ -204,12 +207,22 @@ class LevelStore implements Store {
   async #scan(after: string, limit: number): Promise<RecordPage> {
     if (this.#closing !== undefined) throw closedFailure();
     const range = { gt: RECORD_PREFIX + after, lt: RECORDS_END, limit: limit + 1 };
-    const found = await this.#database.iterator(range).all();
-    const entries = found.slice(0, limit).map(([prefixed, bytes]): StoreEntry => {
-      const key = prefixed.slice(RECORD_PREFIX.length);
-      return { key, record: decodeAt(key, bytes, decodeRecord) };
-    });
-    return { entries, more: found.length > limit };
+    const iterator = this.#database.iterator({ ...range, highWaterMarkBytes: SCAN_BYTES_MAX });
+    const entries: StoreEntry[] = [];
+    try {
+      for (let bytesRead = 0; ;) {
+        const found = await iterator.nextv(bytesRead > SCAN_BYTES_MAX ? 1 : limit + 1);
+        if (found.length === 0) return { entries, more: false };
+        for (const [prefixed, bytes] of found) {
+          if (entries.length === limit || bytesRead > SCAN_BYTES_MAX) return { entries, more: true };
+          const key = prefixed.slice(RECORD_PREFIX.length);
+          entries.push({ key, record: decodeAt(key, bytes, decodeRecord) });
+          bytesRead += bytes.length;
+        }
+      }
+    } finally {
+      await iterator.close();
+    }
   }
 
   async #listNotes(space: MetadataSpace, prefix: string, after: string, limit: number): Promise<MetadataEntry[]> {

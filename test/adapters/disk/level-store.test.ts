@@ -8,7 +8,7 @@ import { openLevelStore } from '../../../src/adapters/disk/level-store.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { keyAfter } from '../../../src/core/scan/key-range.js';
 import { recordOf, textOf, textRecord } from '../../conformance/records.js';
-import { list, read, write } from '../../conformance/store-calls.js';
+import { list, read, scan, write } from '../../conformance/store-calls.js';
 import { openedNodeStore } from './opened-node-store.js';
 
 const writerProcess = join(import.meta.dirname, 'store-writer-process.js');
@@ -326,4 +326,19 @@ test('keys that end in a multi-byte character are found at every length', async 
     await store.close();
     t.deepEqual(missing, []);
   }
+});
+
+test('a scan of large records returns short pages that together hold every key', async (t) => {
+  const store = await openLevelStore({ folder: await newFolder(t) });
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+  const record = recordOf({ value: new Uint8Array(1_000_000) });
+  for (const key of keys) await write(store, [{ key, record }]);
+  const first = await scan(store);
+  const second = await scan(store, first.entries.at(-1)!.key);
+  await store.close();
+  t.deepEqual([first.more, second.more], [true, false]);
+  t.deepEqual(
+    [...first.entries, ...second.entries].map(({ key }) => key),
+    keys,
+  );
 });
