@@ -1,23 +1,30 @@
 import { REMOVAL_WAIT_MS } from '../../core/defaults.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
-/** Measures how long the same nodes have been down within one membership epoch (docs/protocol.md rule 18j). */
+/** The time between reports. The caller plans a whole rebalance for each. */
+const REPORT_PERIOD_MS = 5_000;
+
+/** Measures how long each node has been down within one membership epoch (docs/protocol.md rule 18j). */
 export class OutageTimer {
-  #outage = '';
-  #sinceMs = 0;
+  #epoch = 0;
+  #downSinceMs = new Map<string, number>();
+  #reportedMs = -Infinity;
 
   /**
-   * Returns the nodes that are down, once per `REMOVAL_WAIT_MS` of an unchanged outage. Returns none while a running
-   * node is not voting, because the majorities may depend on that node. Must be called regularly.
+   * Returns the nodes that have been down for `REMOVAL_WAIT_MS`. Returns none while any other node is not voting,
+   * because the majorities may depend on that node. Must be called regularly.
    */
   poll({ ring, links, self, clock }: CoordinatorContext, epoch: number): readonly string[] {
+    const nowMs = clock.monotonicMs();
+    if (epoch !== this.#epoch) this.#downSinceMs.clear();
+    this.#epoch = epoch;
     const absent = ring.nodes.filter((node) => node !== self.node && !links.reachable(node));
-    const down = absent.some((node) => links.isUp(node) && !links.isVoter(node)) ? [] : absent;
-    const outage = [epoch, ...down].join();
-    const isSame = outage === this.#outage;
-    if (isSame && clock.monotonicMs() - this.#sinceMs < REMOVAL_WAIT_MS) return [];
-    this.#outage = outage;
-    this.#sinceMs = clock.monotonicMs();
-    return isSame ? down : [];
+    // A connected node that does not vote is starting or recovering.
+    const down = absent.filter((node) => !links.isUp(node) || links.isVoter(node));
+    this.#downSinceMs = new Map(down.map((node) => [node, this.#downSinceMs.get(node) ?? nowMs]));
+    const isOverdue = (node: string): boolean => nowMs - (this.#downSinceMs.get(node) ?? nowMs) >= REMOVAL_WAIT_MS;
+    if (!absent.every(isOverdue) || nowMs - this.#reportedMs < REPORT_PERIOD_MS) return [];
+    this.#reportedMs = nowMs;
+    return absent;
   }
 }
