@@ -6,7 +6,7 @@
  */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import crc32c from 'crc-32/crc32c.js';
+import { crc32c } from './crc32c.js';
 import { readIfExists } from './private-files.js';
 
 /** A LevelDB log consists of fixed-size blocks. Records are split into fragments that never cross a block boundary. */
@@ -86,6 +86,6 @@ export function checksumAt(file: Uint8Array, at: number): number {
 
 /** Computes LevelDB's masked CRC-32C. */
 export function checksumOf(bytes: Uint8Array): number {
-  const checksum = crc32c.buf(bytes);
+  const checksum = crc32c(bytes);
   return (((checksum >>> 15) | (checksum << 17)) + MASK_DELTA) >>> 0;
 }
