@@ -97,7 +97,8 @@ test('a backup taken under load with a node down restores identical records into
   await using cluster = await startCluster();
   const client = await cluster.connect({ timeoutMs: 30_000 });
   const value = randomBytes(32 * 1024).toString('base64');
-  await client.putMany(
+  await putAll(
+    client,
     KEYS.map((key, index) => ({ key, value: `${index} ${value}`, ttlMs: index % 2 === 0 ? 3_600_000 : undefined })),
   );
   const ada = await (await cluster.admin()).addUser('ada', { admin: [''] });
