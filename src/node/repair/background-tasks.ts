@@ -18,7 +18,7 @@ import type { MetadataCodec } from '../../ports/codecs.js';
 import type { Store, SummaryChange } from '../../ports/store.js';
 import { AntiEntropy } from './anti-entropy.js';
 import type { Acknowledged } from '../live/counterfactual-sampler.js';
-import { answerStream } from '../members/stream-source.js';
+import { answerStream } from './stream-source.js';
 import { answerRecent } from './recent-listing.js';
 import { TransferThrottle, type TransferLimits } from './transfer-throttle.js';
 import { HintedHandoff } from './hinted-handoff.js';

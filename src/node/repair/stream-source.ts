@@ -3,7 +3,7 @@ import { transferBytes, type StreamedRecord } from '../../core/register/replica-
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/ring.js';
 import type { Store } from '../../ports/store.js';
-import type { MerkleIndex } from '../repair/merkle-index.js';
+import type { MerkleIndex } from './merkle-index.js';
 
 interface StreamSourceDeps {
   readonly ring: Ring;
