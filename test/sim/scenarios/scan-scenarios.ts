@@ -45,9 +45,10 @@ export const SCAN_SCENARIOS: readonly DirectedScenario[] = [
       r: scan via n1                        => nothing
       a: put x 1 at ALL via n1              => ok linearizable
       s: scan via n1                        => 1 linearizable
+      c: put x 3 at ALL via n1              => ok linearizable
       stuck-disk n1 n2
       b: put x 2 via n1                     => waiting
-      t: scan via n1                        => 1 linearizable
+      t: scan via n1                        => 3 linearizable
     `,
   },
   {
