@@ -58,6 +58,8 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a write answered before its entry is durable': 'log ahead of its store',
   'a log replayed in the wrong order': 'log ahead of its store',
   'a segment used again before its records are in the store': 'log ahead of its store',
+  'a key filter saved without its newest keys': 'saved indexes',
+  'a summary restored without the deltas in the log': 'saved indexes',
   'a digest accepted without comparing it': 'stale page',
   'a range read that asks no peer': 'stale page',
   'a range read that misses unflushed keys': 'unflushed write',

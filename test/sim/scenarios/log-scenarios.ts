@@ -19,4 +19,19 @@ export const LOG_SCENARIOS: readonly DirectedScenario[] = [
       r: get x at ALL via n1                => 5 linearizable
     `,
   },
+  {
+    name: 'saved indexes',
+    title: 'the key filter and the Merkle trees cover the keys written before and after the last checkpoint',
+    text: `
+      a: put w 1 at ALL via n1              => ok linearizable
+      b: put x 2 at ALL via n1              => ok linearizable
+      c: put y 3 at ALL via n1              => ok linearizable
+      stuck-store n1
+      d: put y 4 via n1                     => ok linearizable
+      crash n1
+      working-store n1
+      start n1
+      r: get x at ALL via n1                => 2 linearizable
+    `,
+  },
 ];
