@@ -26,7 +26,7 @@ export interface SummaryCounts {
   readonly hasForeign: boolean;
 }
 
-export interface RestoredSummary extends SummaryCounts {
+interface RestoredSummary extends SummaryCounts {
   readonly ahead: ReadonlySet<string>;
 }
 

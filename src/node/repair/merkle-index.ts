@@ -26,7 +26,7 @@ interface MerkleIndexDeps extends LeafIndexDeps {
   readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
-  readonly throttle: TransferThrottle;
+  readonly throttle: Pick<TransferThrottle, 'run'>;
 }
 
 /** Records per page of a scan. Client requests are served between pages. */

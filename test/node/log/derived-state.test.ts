@@ -7,7 +7,6 @@ import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/regi
 import { Ring } from '../../../src/core/ring.js';
 import { checkpointFrom, checkpointNote } from '../../../src/node/log/checkpoints.js';
 import { MerkleIndex } from '../../../src/node/repair/merkle-index.js';
-import type { TransferThrottle } from '../../../src/node/repair/transfer-throttle.js';
 import { Replica } from '../../../src/node/replica/replica.js';
 import type { CoordinatorContext } from '../../../src/node/requests/coordinator-context.js';
 import type { MetadataChange, MetadataEntry, Store, StoreChange } from '../../../src/ports/store.js';
@@ -30,7 +29,7 @@ const OBSERVER = {
 const log = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 const RING = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 });
 const self = { node: 'n1', incarnation: ballotAt(1).incarnation };
-const keysOf = (prefix: string, length: number): string[] => Array.from({ length }, (_, at) => prefix + at);
+const keysOf = (prefix: string, length: number): string[] => Array.from({ length }, (_, at) => `${prefix}${at}`);
 
 function onFatal(error: Error): never {
   throw error;
@@ -74,7 +73,7 @@ class Machine {
       besides: () => undefined,
     });
     const context = { self, clock, replica } as CoordinatorContext;
-    const throttle = { run: (work: () => void) => work() } as TransferThrottle;
+    const throttle = { run: (work: () => void) => work() };
     const index = new MerkleIndex({ context, ring, store, throttle, onFatal });
     replica.watchedBy({
       changed: (change) => {
@@ -105,12 +104,12 @@ class Machine {
 
   put(keys: readonly string[], record: ReplicaRecord = recordOf({}, ++this.#time)): this {
     let left = keys.length;
-    this.until<void>((done) => {
+    this.until<null>((done) => {
       for (const key of keys)
         this.replica.learn(
           key,
           () => record,
-          () => --left === 0 && done(),
+          () => --left === 0 && done(null),
         );
     });
     return this;

@@ -23,11 +23,14 @@ export const LOG_SCENARIOS: readonly DirectedScenario[] = [
     name: 'saved indexes',
     title: 'the key filter and the Merkle trees cover the keys written before and after the last checkpoint',
     text: `
-      a: put w 1 at ALL via n1              => ok linearizable
-      b: put x 2 at ALL via n1              => ok linearizable
-      c: put y 3 at ALL via n1              => ok linearizable
+      run 11s                               # a checkpoint saves the snapshots
+      a: put x 1 at ALL via n1              => ok linearizable
+      run 11s                               # the next one saves the deltas
+      crash n1
+      start n1
+      run 1s
       stuck-store n1
-      d: put y 4 via n1                     => ok linearizable
+      b: put x 2 via n2                     => ok linearizable
       crash n1
       working-store n1
       start n1
