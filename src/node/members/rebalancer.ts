@@ -212,7 +212,7 @@ export class Rebalancer {
     const down = this.#outage.poll(context, this.#epoch);
     if (ring.nodes.find((node) => this.#isReachable(node)) !== context.self.node) return;
     const epoch = this.#epoch;
-    const isSupported = (peer: string): boolean => down.includes(peer) || context.links.supports(peer, 'acceptedLoss');
+    const isSupported = (peer: string): boolean => down.includes(peer) || context.links.supports(peer, 'revokedVotes');
     if (down.length > 0 && ring.othersThan(context.self.node).every(isSupported))
       this.#change(epoch, (seats) => withVotesRevoked(seats, down));
     const nodes = this.#involved;
