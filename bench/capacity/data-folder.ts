@@ -21,13 +21,13 @@ export function writeFill(folder: string, fill: Fill): void {
   writeFileSync(join(folder, FILL_FILE), JSON.stringify(fill));
 }
 
-/** Copies a stopped cluster and returns `to`. LevelDB never changes a table file, so those are hard links. */
+/** Copies a stopped cluster and returns `to`. A node never changes the tables and value files that it finds, so those are hard links. */
 export function copyCluster(from: string, to: string): string {
   mkdirSync(to, { recursive: true, mode: 0o700 });
   for (const entry of readdirSync(from, { withFileTypes: true })) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)];
     if (entry.isDirectory()) copyCluster(source, target);
-    else if (entry.name.endsWith('.ldb')) linkSync(source, target);
+    else if (/\.(ldb|val)$/.test(entry.name)) linkSync(source, target);
     else if (entry.isFile()) copyFileSync(source, target);
   }
   return to;

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster, type LocalCluster } from '../../cluster/index.js';
+import { openLevelStore } from '../../src/adapters/disk/level-store.js';
 import { clusterLibraryOf } from '../compare/checkout.js';
 import { EtcdGo } from '../compare/etcd-go.js';
 import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
@@ -91,7 +92,13 @@ export async function gets(context: StepContext): Promise<void> {
   if (baseline === undefined) return;
   await cluster.stop();
   const library = await clusterLibraryOf(baseline);
-  await using other = await library.startCluster({ folder: copyCluster(data, join(scratch, 'baseline')) });
+  const folder = copyCluster(data, join(scratch, 'baseline'));
+  // Releases before 0.3.0 cannot read value files.
+  const converted = cluster.nodes.map(({ id }) =>
+    openLevelStore({ folder: join(folder, id, 'store'), valueFiles: 'remove' }),
+  );
+  for (const store of await Promise.all(converted)) await store.close();
+  await using other = await library.startCluster({ folder });
   const otherRate = await uncachedRate(other, context);
   report({ name: 'uncached gets per second, baseline', value: otherRate });
   report({ name: 'uncached gets, relative to the baseline', value: rate / otherRate, atLeast: 3 });

@@ -355,3 +355,6 @@ export const L4_CONNECTIONS_MAX = 1_024;
 export const L4_DRAIN_MS = 5_000;
 /** The idle time before TCP keepalive probes start. */
 export const L4_KEEPALIVE_MS = 30_000;
+
+/** The store keeps a record in a value file, outside LevelDB, if its value has at least this size. */
+export const LARGE_VALUE_BYTES_MIN = 512;

@@ -25,6 +25,8 @@ const FEATURE_VERSIONS = {
   revokedVotes: 11,
   /** Merkle leaves are compared by their recently changed keys first. */
   recentChanges: 11,
+  /** Nodes start to use value files. A store that has them needs a conversion before a rollback. */
+  valueFiles: 11,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -1,3 +1,4 @@
+import { LARGE_VALUE_BYTES_MIN } from '../core/defaults.js';
 import type { Micros } from '../core/register/ballot.js';
 import type { KeyRange } from '../core/scan/key-range.js';
 import type { ReplicaRecord } from '../core/register/register.js';
@@ -5,6 +6,11 @@ import type { ReplicaRecord } from '../core/register/register.js';
 export interface StoreEntry {
   readonly key: string;
   readonly record: ReplicaRecord;
+}
+
+/** Whether the store may append the record to a file. Writing such records in key order keeps scans sequential. */
+export function hasLargeValue(record: ReplicaRecord | null): boolean {
+  return (record?.state?.valueLength ?? 0) >= LARGE_VALUE_BYTES_MIN;
 }
 
 /** A key's new record, or null to purge it (docs/protocol.md rule 17). */

@@ -2,14 +2,14 @@
 import { createRequire } from 'node:module';
 import portable from 'crc-32/crc32c.js';
 
-type Checksum = (bytes: Uint8Array) => number;
+type Checksum = (bytes: Uint8Array, previous: number) => number;
 
 let implementation: Checksum | undefined;
 
-/** Returns the checksum as an unsigned number. */
-export function crc32c(bytes: Uint8Array): number {
+/** Returns the checksum as an unsigned number. `previous` is the checksum of the bytes before these. */
+export function crc32c(bytes: Uint8Array, previous = 0): number {
   implementation ??= load();
-  return implementation(bytes);
+  return implementation(bytes, previous);
 }
 
 /** The optional native package uses the CPU's CRC instructions, but is not built for every platform. */
@@ -17,6 +17,6 @@ function load(): Checksum {
   try {
     return (createRequire(import.meta.url)('@node-rs/crc32') as { readonly crc32c: Checksum }).crc32c;
   } catch {
-    return (bytes) => portable.buf(bytes) >>> 0;
+    return (bytes, previous) => portable.buf(bytes, previous) >>> 0;
   }
 }

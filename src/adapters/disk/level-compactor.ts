@@ -1,12 +1,15 @@
 /**
  * Returns the disk space of deleted and overwritten data in the background. LevelDB compacts only when a level grows,
- * so deletions alone free nothing. The compactor works on one small key range at a time and pauses in between.
+ * so deletions alone free nothing. The compactor works on one small key range at a time and pauses in between. It also
+ * schedules the collection of value files.
  */
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StoreBatch } from '../../ports/store.js';
 import type { LevelDatabase } from './level-database.js';
 import { BYTE_KEYS, diskBytesOf, estimateGarbage, keyAfter, splitIntoRanges, type ByteRange } from './level-garbage.js';
+import type { MakeChanges } from './level-writer.js';
+import type { ValueCollector } from './value-collector.js';
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -46,8 +49,9 @@ interface CompactorDeps extends CompactionOptions {
   readonly database: LevelDatabase;
   readonly folder: string;
   readonly writeBufferBytes: number;
-  /** Deletes keys through the store's write queue. */
-  readonly remove: (keys: readonly Buffer[], done: (error: Error | null) => void) => void;
+  /** Writes through the store's queue. */
+  readonly write: (make: MakeChanges) => Promise<void>;
+  readonly collector: ValueCollector;
 }
 
 export class LevelCompactor {
@@ -79,15 +83,16 @@ export class LevelCompactor {
   }
 
   async #run(): Promise<void> {
-    const { listener, periodMs = PERIOD_MS } = this.#deps;
+    const { listener, collector, periodMs = PERIOD_MS } = this.#deps;
     let [endedMs, overheadMs] = [0, 0];
     while (await this.#pause(periodMs)) {
       const rest = this.#deletions >= HEAVY_DELETIONS ? REST_FACTOR.afterDeletions : REST_FACTOR.afterWrites;
       const restMs = Math.min(rest * overheadMs, REST_PERIODS_PER_RANGE_MAX * periodMs * this.#ranges);
-      if (!this.#hasChanged || performance.now() < endedMs + restMs) continue;
-      this.#hasChanged = false;
-      this.#deletions = 0;
       try {
+        if (collector.isDue) await this.#collectValues(0);
+        if (!this.#hasChanged || performance.now() < endedMs + restMs) continue;
+        this.#hasChanged = false;
+        this.#deletions = 0;
         overheadMs = await this.#pass();
       } catch (error) {
         if (this.#stop.signal.aborted) return;
@@ -101,12 +106,13 @@ export class LevelCompactor {
 
   /** Compacts every range that is mostly garbage. Returns the time spent on ranges where nothing was freed. */
   async #pass(): Promise<number> {
-    const { database } = this.#deps;
+    const { database, collector } = this.#deps;
     const ranges = splitIntoRanges(database, RANGE_BYTES);
     this.#ranges = ranges.length;
     const sampleBytes = Math.max(RANGE_SAMPLE_BYTES_MIN, PASS_SAMPLE_BYTES / ranges.length);
-    let overheadMs = 0;
+    let overheadMs = await this.#collectValues(PAUSE_FACTOR);
     for (const range of ranges) {
+      if (collector.isDue) await this.#collectValues(0);
       const startedMs = performance.now();
       const reclaimed = await this.#reclaim(range, sampleBytes);
       const tookMs = performance.now() - startedMs;
@@ -114,6 +120,23 @@ export class LevelCompactor {
       if (!(await this.#pause(PAUSE_FACTOR * tookMs))) break;
     }
     return overheadMs;
+  }
+
+  /**
+   * Collects the value files that are mostly garbage, and returns the time spent finding them. It stops pausing when
+   * the files grow, because it must then keep up with the writes.
+   */
+  async #collectValues(pauseFactor: number): Promise<number> {
+    const { collector, listener } = this.#deps;
+    let overheadMs = -performance.now();
+    for await (const { id, liveBytes } of collector.search(this.#stop.signal)) {
+      const startedMs = performance.now();
+      await this.#requireSpace(2 * liveBytes + GARBAGE_BYTES_MIN);
+      listener.compacted(await collector.collect(id));
+      if (!collector.isDue) await this.#pause(pauseFactor * (performance.now() - startedMs));
+      overheadMs -= performance.now() - startedMs;
+    }
+    return overheadMs + performance.now();
   }
 
   /** Compacts the range if that is worthwhile, and returns the number of bytes freed. */
@@ -147,9 +170,7 @@ export class LevelCompactor {
   }
 
   #remove(keys: readonly Buffer[]): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#deps.remove(keys, (error) => (error === null ? resolve() : reject(error)));
-    });
+    return this.#deps.write(() => keys.map((key) => ({ key, value: null })));
   }
 
   /** Resolves with false as soon as the compactor is stopped. */

@@ -21,10 +21,14 @@ export const RECORDS_END = 's';
 export const EXPIRY_PREFIX = 'e';
 /** Key prefix of metadata entries, followed by the namespace index and the name. */
 export const NOTE_PREFIX = 'n';
+/** Key prefix of the list of value files. It sorts beside the metadata, which every checkpoint writes too. */
+export const VALUE_FILE_PREFIX = 'o';
 const METADATA_PREFIX = 'm';
 
 const FORMAT_KEY = `${METADATA_PREFIX}format`;
 const FORMAT = '3';
+/** The format of a store that has value files. Releases before 0.3.0 refuse it. */
+const FORMAT_WITH_VALUE_FILES = '4';
 /**
  * The previous store format, which had no write-ahead log. Opening such a store raises its format number, so that old
  * releases refuse the store instead of ignoring its log.
@@ -36,7 +40,7 @@ export const BLOCK_CACHE_BYTES = 64 * MEBIBYTE;
 export const WRITE_BUFFER_BYTES = 16 * MEBIBYTE;
 
 export interface LevelTuning {
-  /** Reports how many tables have been verified while the database opens. */
+  /** Reports how many tables, and then how many value files, have been verified while the database opens. */
   readonly onVerified?: ((done: number, total: number) => void) | undefined;
   /** LevelDB block cache size; default 64 MiB. The node has a separate cache for frequently used records. */
   readonly cacheBytes?: number | undefined;
@@ -100,23 +104,27 @@ function reserveKeyBuffer(database: LevelDatabase): void {
 async function checkIntegrity(folder: string, { onVerified }: LevelTuning): Promise<void> {
   await mkdir(folder, { recursive: true });
   const files = await readdir(folder);
-  if (!files.includes('CURRENT') && files.some((file) => /^\d+\.(log|ldb|sst)$/.test(file)))
+  if (!files.includes('CURRENT') && files.some((file) => /^\d+\.(log|ldb|sst|val)$/.test(file)))
     throw new Error('corruption: the file CURRENT is missing');
   await checkLogs(folder);
   await checkTables(folder, onVerified);
 }
 
+export function formatEntry(hasValueFiles: boolean): { readonly key: string; readonly value: Uint8Array } {
+  return { key: FORMAT_KEY, value: Buffer.from(hasValueFiles ? FORMAT_WITH_VALUE_FILES : FORMAT) };
+}
+
 async function checkFormat(database: LevelDatabase, folder: string): Promise<void> {
   const found = database.getSync(FORMAT_KEY);
   const format = found === undefined ? undefined : new TextDecoder().decode(found);
-  if (format === FORMAT) return;
+  if (format === FORMAT || format === FORMAT_WITH_VALUE_FILES) return;
   if (format === undefined || format === FORMAT_BEFORE) {
     await database.put(FORMAT_KEY, new TextEncoder().encode(FORMAT), { sync: true });
     return;
   }
   throw permanentRefusal(
     'UNAVAILABLE',
-    `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${FORMAT}. ` +
+    `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${FORMAT} and ${FORMAT_WITH_VALUE_FILES}. ` +
       'Nothing was changed. Start the version that wrote it.',
   );
 }

@@ -5,6 +5,7 @@ import { endOfPrefix, type KeyRange } from '../../core/scan/key-range.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import {
   type Done,
+  hasLargeValue,
   METADATA_SPACES,
   type Expiry,
   type MetadataEntry,
@@ -32,22 +33,38 @@ import {
 } from './level-database.js';
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { LevelReader } from './level-reader.js';
-import { LevelWriter, type LevelChange } from './level-writer.js';
+import { LevelWriter, type LevelChange, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
 import { decodeRecord, recordCodec, viewRecord } from './record-codec.js';
-import { readFailure, writeFailure } from './store-failures.js';
+import { damagedRecord, openFailure, readFailure, writeFailure } from './store-failures.js';
+import { ValueCollector } from './value-collector.js';
+import { pointerIn } from './value-entry.js';
+import { ValueFiles } from './value-files.js';
+import { ValueReader } from './value-reader.js';
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
 
-interface LevelStoreOptions extends LevelTuning {
+export interface LevelStoreOptions extends LevelTuning {
   /** The folder reserved for LevelDB's files. It is created if missing. */
   readonly folder: string;
   /** Enables background compaction. */
   readonly compaction?: CompactionOptions | undefined;
+  /**
+   * Returns whether the store may start to use value files; a store that has some keeps using them. `remove` moves their
+   * records back into LevelDB while the store opens.
+   */
+  readonly valueFiles?: (() => boolean) | 'remove' | undefined;
 }
 
 /** Throws {@link FulcrumError} if the folder is locked, read-only, damaged or in an unsupported format. */
 export async function openLevelStore(options: LevelStoreOptions): Promise<Store> {
-  return new LevelStore(await openLevelDatabase(options.folder, options), options);
+  const store = new LevelStore(await openLevelDatabase(options.folder, options), options);
+  try {
+    await store.open(options);
+    return store;
+  } catch (error) {
+    await store.close();
+    throw openFailure(options.folder, error);
+  }
 }
 
 /**
@@ -61,31 +78,52 @@ const SCAN_BYTES_MAX = 4 * 1024 * 1024;
 
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
+type Bounds = { readonly lt: string; readonly reverse?: boolean } & (
+  | { readonly gt: string }
+  | { readonly gte: string }
+);
+
 class LevelStore implements Store {
   readonly #database: LevelDatabase;
   readonly #folder: string;
   readonly #reader: LevelReader;
   readonly #writer: LevelWriter;
-  readonly #compactor: LevelCompactor | undefined;
+  readonly #values: ValueFiles;
+  readonly #valueReader: ValueReader;
+  readonly #mayStartValueFiles: () => boolean;
+  /** Reads in flight, which may hold pointers into any value file. */
+  readonly #reads = new Set<Promise<unknown>>();
+  #compactor: LevelCompactor | undefined;
   /** Resolves when all queued writes have completed. */
   #written = Promise.resolve();
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(
-    database: LevelDatabase,
-    { folder, compaction, writeBufferBytes = WRITE_BUFFER_BYTES }: LevelStoreOptions,
-  ) {
+  constructor(database: LevelDatabase, { folder, valueFiles }: LevelStoreOptions) {
     this.#database = database;
     this.#folder = folder;
     this.#reader = new LevelReader(database);
     this.#writer = new LevelWriter(database);
-    const remove = (keys: readonly Buffer[], done: (error: Error | null) => void): void =>
-      this.#change(
-        keys.map((key) => ({ key, value: null })),
-        done,
-      );
-    this.#compactor = compaction && new LevelCompactor({ ...compaction, database, folder, writeBufferBytes, remove });
+    this.#values = new ValueFiles(folder);
+    this.#valueReader = new ValueReader(this.#values);
+    this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
+  }
+
+  async open(options: LevelStoreOptions): Promise<void> {
+    const { folder, compaction, valueFiles, onVerified, writeBufferBytes = WRITE_BUFFER_BYTES } = options;
+    const [database, values] = [this.#database, this.#values];
+    await values.open(database, onVerified);
+    const write = (make: MakeChanges): Promise<void> =>
+      new Promise((resolve, reject) => this.#change(make, (error) => (error === null ? resolve() : reject(error))));
+    const collector = new ValueCollector({
+      database,
+      values,
+      write,
+      readsEnded: () => Promise.allSettled(this.#reads),
+    });
+    if (valueFiles === 'remove') await collector.removeFiles(onVerified);
+    this.#compactor =
+      compaction && new LevelCompactor({ ...compaction, database, folder, writeBufferBytes, write, collector });
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
@@ -93,10 +131,14 @@ class LevelStore implements Store {
   }
 
   write(batch: StoreBatch, done: (error: Error | null) => void): void {
-    this.#change(changesOf(batch), (error) => {
-      if (error === null) this.#compactor?.changed(batch);
-      done(error);
-    });
+    const values = this.#values.files.size > 0 || this.#mayStartValueFiles() ? this.#values : undefined;
+    this.#change(
+      () => changesOf(batch, values),
+      (error) => {
+        if (error === null) this.#compactor?.changed(batch);
+        done(error);
+      },
+    );
   }
 
   range(range: KeyRange, limit: number, done: Done<RangePage>): void {
@@ -104,7 +146,8 @@ class LevelStore implements Store {
   }
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {
-    this.#answer(this.#scan(after, limit), done, NO_RECORDS);
+    const bounds = { gt: RECORD_PREFIX + after, lt: RECORDS_END };
+    this.#answer(this.#readPage(bounds, limit, SCAN_BYTES_MAX, decodeRecord), done, NO_RECORDS);
   }
 
   notes(
@@ -122,20 +165,21 @@ class LevelStore implements Store {
   }
 
   forgetExpiries(expiries: readonly Expiry[], done: (error: Error | null) => void): void {
-    this.#change(
-      expiries.map((expiry) => ({ key: expiryKey(expiry), value: null })),
-      done,
-    );
+    this.#change(() => expiries.map((expiry) => ({ key: expiryKey(expiry), value: null })), done);
   }
 
   /** Waits for queued writes and rejects later calls. */
   close(): Promise<void> {
-    this.#closing ??= Promise.all([this.#written, this.#compactor?.stop()]).then(() => this.#database.close());
+    this.#closing ??= Promise.all([this.#written, this.#compactor?.stop()]).then(async () => {
+      await this.#database.close();
+      await Promise.allSettled(this.#reads);
+      await this.#values.close();
+    });
     return this.#closing;
   }
 
-  #change(changes: Iterable<LevelChange>, done: (error: Error | null) => void): void {
-    if (this.#closing === undefined) this.#written = this.#written.then(async () => done(await this.#write(changes)));
+  #change(make: MakeChanges, done: (error: Error | null) => void): void {
+    if (this.#closing === undefined) this.#written = this.#written.then(async () => done(await this.#write(make)));
     else setImmediate(done, closedFailure());
   }
 
@@ -143,15 +187,17 @@ class LevelStore implements Store {
    * Writes and syncs one batch at a time, which level-log-check.ts relies on. All writes after a failure are rejected:
    * LevelDB would append them after a torn log record and drop them on recovery.
    */
-  async #write(changes: Iterable<LevelChange>): Promise<Error | null> {
+  async #write(make: MakeChanges): Promise<Error | null> {
     if (this.#failure !== undefined) return this.#failure;
     try {
-      await this.#writer.stage(changes);
+      this.#values.begin();
+      await this.#writer.stage(this.#values.withListing(await make()));
     } catch (error) {
       // A record could not be encoded. Nothing was written, so the store stays usable.
       return error instanceof Error ? error : new Error(String(error));
     }
     try {
+      await this.#values.append();
       await this.#writer.commit();
       if (NEEDS_DRIVE_FLUSH) await syncFolder(this.#folder);
       return null;
@@ -171,58 +217,43 @@ class LevelStore implements Store {
   async #readAll(keys: readonly string[]): Promise<(ReplicaRecord | undefined)[]> {
     if (this.#closing !== undefined) throw closedFailure();
     const values = await this.#reader.read(keys.map((key) => RECORD_PREFIX + key));
+    await this.#valueReader.resolve(keys, values);
     return values.map((bytes, index) =>
       bytes === undefined ? undefined : decodeAt(keys[index]!, bytes, decodeRecord),
     );
   }
 
   async #readRange({ from, to, reverse }: KeyRange, limit: number): Promise<RangePage> {
-    if (this.#closing !== undefined) throw closedFailure();
-    const iterator = this.#database.iterator({
-      gte: RECORD_PREFIX + from,
-      lt: to === '' ? RECORDS_END : RECORD_PREFIX + to,
-      reverse,
-      highWaterMarkBytes: LISTED_BYTES_MAX,
-    });
-    const entries: StoreEntry[] = [];
-    let bytesRead = 0;
-    try {
-      for (;;) {
-        // Read one record beyond the limit, to find out whether the range continues.
-        const found = await iterator.nextv(limit - entries.length + 1);
-        if (found.length === 0) return { entries, through: null };
-        for (const entry of found) {
-          if (entries.length === limit || bytesRead > LISTED_BYTES_MAX)
-            return { entries, through: entries.at(-1)!.key };
-          const key = entry[0].slice(RECORD_PREFIX.length);
-          bytesRead += entry[1].length;
-          entries.push({ key, record: decodeAt(key, entry[1], viewRecord) });
-        }
-      }
-    } finally {
-      await iterator.close();
-    }
+    const bounds = { gte: RECORD_PREFIX + from, lt: to === '' ? RECORDS_END : RECORD_PREFIX + to, reverse };
+    const { entries, more } = await this.#readPage(bounds, limit, LISTED_BYTES_MAX, viewRecord);
+    return { entries, through: more ? entries.at(-1)!.key : null };
   }
 
-  async #scan(after: string, limit: number): Promise<RecordPage> {
+  /** Reads `limit` records, or fewer once they exceed `bytesMax`. */
+  async #readPage(bounds: Bounds, limit: number, bytesMax: number, decode: typeof decodeRecord): Promise<RecordPage> {
     if (this.#closing !== undefined) throw closedFailure();
-    const range = { gt: RECORD_PREFIX + after, lt: RECORDS_END, limit: limit + 1 };
-    const iterator = this.#database.iterator({ ...range, highWaterMarkBytes: SCAN_BYTES_MAX });
-    const entries: StoreEntry[] = [];
+    const iterator = this.#database.iterator({ ...bounds, highWaterMarkBytes: bytesMax });
+    const keys: string[] = [];
+    const stored: Uint8Array[] = [];
+    let more = false;
     try {
-      for (let bytesRead = 0; ;) {
-        const found = await iterator.nextv(bytesRead > SCAN_BYTES_MAX ? 1 : limit + 1);
-        if (found.length === 0) return { entries, more: false };
+      for (let bytesRead = 0; !more;) {
+        // Read one record beyond the limit, to find out whether the range continues.
+        const found = await iterator.nextv(bytesRead > bytesMax ? 1 : limit - keys.length + 1);
+        if (found.length === 0) break;
         for (const [prefixed, bytes] of found) {
-          if (entries.length === limit || bytesRead > SCAN_BYTES_MAX) return { entries, more: true };
-          const key = prefixed.slice(RECORD_PREFIX.length);
-          entries.push({ key, record: decodeAt(key, bytes, decodeRecord) });
-          bytesRead += bytes.length;
+          more = keys.length === limit || bytesRead > bytesMax;
+          if (more) break;
+          keys.push(prefixed.slice(RECORD_PREFIX.length));
+          stored.push(bytes);
+          bytesRead += pointerIn(bytes)?.recordBytes ?? bytes.length;
         }
       }
     } finally {
       await iterator.close();
     }
+    await this.#valueReader.resolve(keys, stored);
+    return { entries: keys.map((key, at): StoreEntry => ({ key, record: decodeAt(key, stored[at]!, decode) })), more };
   }
 
   async #listNotes(space: MetadataSpace, prefix: string, after: string, limit: number): Promise<MetadataEntry[]> {
@@ -234,6 +265,9 @@ class LevelStore implements Store {
   }
 
   #answer<T>(found: Promise<T>, done: Done<T>, nothing: T): void {
+    const ended = (): boolean => this.#reads.delete(found);
+    this.#reads.add(found);
+    found.then(ended, ended);
     found.then(
       (result) => done(null, result),
       (error: unknown) => done(this.#problem(error), nothing),
@@ -252,9 +286,11 @@ const NOTHING = new Uint8Array(0);
  * Converts a batch to LevelDB changes, each valid until the next is requested. An expiry index entry is written
  * atomically with its record.
  */
-function* changesOf({ records, notes }: StoreBatch): Generator<LevelChange> {
+function* changesOf({ records, notes }: StoreBatch, values: ValueFiles | undefined): Generator<LevelChange> {
   for (const { key, record } of records) {
-    yield { key: RECORD_PREFIX + key, value: record === null ? null : recordCodec.encode(record) };
+    const value = record === null ? null : recordCodec.encode(record);
+    if (values === undefined || value === null || !hasLargeValue(record)) yield { key: RECORD_PREFIX + key, value };
+    else yield { key: RECORD_PREFIX + key, value: values.add(key, value), encodedBytes: value.length };
     const expiresAt = record?.state?.expiresAt ?? 0;
     if (expiresAt > 0) yield { key: expiryKey({ key, expiresAt }), value: NOTHING };
   }
@@ -270,9 +306,6 @@ function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array)
     // LevelDB returns Buffers, which would deoptimize the decoders that V8 compiled for plain Uint8Arrays.
     return decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new CodecError(`The record of key ${JSON.stringify(key)} on this node's disk is damaged: ${reason}.`, {
-      cause,
-    });
+    throw damagedRecord(key, cause);
   }
 }

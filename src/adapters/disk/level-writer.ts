@@ -6,7 +6,12 @@ import type { LevelDatabase } from './level-database.js';
 export interface LevelChange {
   readonly key: string | Buffer;
   readonly value: Uint8Array | null;
+  /** The bytes that were encoded for this change, if `value` only points to them. */
+  readonly encodedBytes?: number;
 }
+
+/** Builds a batch when its turn in the store's write queue has come. */
+export type MakeChanges = () => Iterable<LevelChange> | Promise<Iterable<LevelChange>>;
 
 /**
  * The methods that abstract-level requires of a chained batch's implementation. Unlike the public ones, they allow a
@@ -37,11 +42,11 @@ export class LevelWriter {
     this.#batch._clear();
     let count = 0;
     let bytes = 0;
-    for (const { key, value } of changes) {
+    for (const { key, value, encodedBytes } of changes) {
       if (value === null) this.#batch._del(key);
       else this.#batch._put(key, value);
       count += 1;
-      bytes += value?.length ?? 0;
+      bytes += encodedBytes ?? value?.length ?? 0;
       if (count < STEP_CHANGES && bytes < STEP_BYTES) continue;
       count = bytes = 0;
       await nextIteration();

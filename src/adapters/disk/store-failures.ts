@@ -1,5 +1,6 @@
 /** Converts LevelDB and file system failures to errors that state the effect on the data and the remedy. */
-import { FulcrumError, permanentRefusal } from '../../core/errors.js';
+import { FulcrumError, messageOf, permanentRefusal } from '../../core/errors.js';
+import { CodecError } from '../wire/codec-error.js';
 
 /** The remedy for an unreadable data folder. */
 export const DAMAGED_FOLDER_ADVICE =
@@ -46,6 +47,11 @@ export function readFailure(folder: string, cause: unknown): FulcrumError {
     `The store in ${folder} could not be read: ${innermostMessage(cause)}. Nothing was changed. Check the disk.`,
     cause,
   );
+}
+
+export function damagedRecord(key: string, cause: unknown): CodecError {
+  const message = `The record of key ${JSON.stringify(key)} on this node's disk is damaged: ${messageOf(cause)}.`;
+  return new CodecError(message, { cause });
 }
 
 function openMessage(folder: string, cause: unknown): string {

@@ -130,7 +130,7 @@ export class GrpcLinks implements PeerTransport {
     const spoken = peers.map(([, { wireVersion }]) => wireVersion);
     return {
       ...edition,
-      commonWireVersion: Math.min(edition.wireVersion, ...spoken),
+      commonWireVersion: this.#receiver === undefined ? WIRE_VERSION_MIN : Math.min(edition.wireVersion, ...spoken),
       peerReleases: Object.fromEntries(peers.map(([peer, { release }]) => [peer, release])),
     };
   }

@@ -32,6 +32,7 @@ import { Node } from '../../node/node.js';
 import { InProcessTransport } from '../../node/in-process-transport.js';
 import { ChangeLog } from '../../node/watch/change-log.js';
 import { isNodeExposed } from './exposure.js';
+import { publishHealth } from './grpc-health.js';
 import { loadUsers } from './node-users.js';
 import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 import type { Kv } from '../../ports/kv.js';
@@ -41,7 +42,7 @@ import type { LoggedStore, Store } from '../../ports/store.js';
 import type { Tls } from '../../ports/tls.js';
 import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
-import { checkWireVersionFor, localNodeVersion } from './node-version.js';
+import { checkWireVersionFor, localNodeVersion, valueFilesAt } from './node-version.js';
 import { openNodeStore, readNodeMetadata, type NodeStoreOptions } from './node-store.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
@@ -70,9 +71,6 @@ interface AssemblyOptions {
   /** Called when this node has been removed from the cluster. */
   readonly onRemoved: () => void;
 }
-
-/** Interval at which the gRPC health status is refreshed. */
-const HEALTH_PERIOD_MS = 100;
 
 type Step = () => unknown;
 
@@ -104,6 +102,8 @@ export class NodeAssembly {
   readonly #startup: StartupReporter;
   readonly #memoryScale = memoryScale();
   #stopping = false;
+  /** Cleared at shutdown, because stopped links list no peers and so report this node's own wire version. */
+  #runningLinks: GrpcLinks | undefined;
   #stamper: FolderStamper | undefined;
   #isIntact = false;
   #doubt: string | undefined;
@@ -134,6 +134,7 @@ export class NodeAssembly {
   /** Stops accepting requests, finishes those in flight and closes all components. */
   async stop(): Promise<void> {
     this.#stopping = true;
+    this.#runningLinks = undefined;
     for (let step = this.#undo.pop(); step !== undefined; step = this.#undo.pop()) await step();
   }
 
@@ -172,11 +173,12 @@ export class NodeAssembly {
     announce = () => served.forEach((one) => one.announce());
     usersChanged = () => served.forEach((one) => one.usersChanged());
     node.start(users);
+    this.#runningLinks = links;
     users.start();
     this.#undo.push(() => Promise.resolve(users.stop()));
     // The node stops before the servers do, so that in-flight requests can still be answered.
     this.#undo.push(() => node.stop());
-    this.#publishHealth(node, grpc);
+    this.#undo.push(publishHealth(node, grpc));
     const real = { address: grpc.address, http: `${hostOf(nodeNamed(topology, self.node).http)}:${http.port}` };
     await writeRunFile(folder, { node: self.node, incarnation: self.incarnation, ...real });
     this.#undo.push(() => removeRunFile(folder));
@@ -187,7 +189,8 @@ export class NodeAssembly {
   async #openStore(): Promise<LoggedStore> {
     const { self, topology, folder, log } = this.#options;
     const dataFolder = await opened(openDataFolder({ folder, cluster: topology.name, node: self.node }));
-    const system = { clock: systemClock, random: systemRandom, compaction: { listener: this.#disk } };
+    const valueFiles = valueFilesAt(() => this.#runningLinks?.editions.commonWireVersion);
+    const system = { clock: systemClock, random: systemRandom, valueFiles, compaction: { listener: this.#disk } };
     const tuning = {
       cacheBytes: Math.floor(BLOCK_CACHE_BYTES * this.#memoryScale),
       writeBufferBytes: writeBufferBytesHere(),
@@ -356,19 +359,5 @@ export class NodeAssembly {
     this.#undo.push(() => grpc.stop());
     this.#undo.push(() => this.#changes.stop());
     return grpc;
-  }
-
-  #publishHealth(node: Node, grpc: GrpcServer): void {
-    let serving = false;
-    const look = (): void => {
-      if (node.ready() === serving) return;
-      serving = !serving;
-      grpc.setServing(serving);
-    };
-    const timer = setInterval(look, HEALTH_PERIOD_MS);
-    this.#undo.push(() => {
-      clearInterval(timer);
-      grpc.setServing(false);
-    });
   }
 }

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { CompactionOptions } from '../../adapters/disk/level-compactor.js';
 import type { LevelTuning } from '../../adapters/disk/level-database.js';
-import { openLevelStore } from '../../adapters/disk/level-store.js';
+import { openLevelStore, type LevelStoreOptions } from '../../adapters/disk/level-store.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
 import { openFailure } from '../../adapters/disk/store-failures.js';
@@ -25,14 +25,21 @@ export interface NodeStoreOptions extends Pick<
   /** Enables background compaction of the LevelDB store. */
   readonly compaction?: CompactionOptions | undefined;
   readonly tuning?: LevelTuning | undefined;
+  readonly valueFiles?: LevelStoreOptions['valueFiles'];
 }
 
 /**
  * Opens a node's store. Throws {@link FulcrumError} if the folder is locked, not writable, corrupt or in a newer
  * format.
  */
-export async function openNodeStore({ folder, compaction, tuning, ...options }: NodeStoreOptions): Promise<WalStore> {
-  const store = await openLevelStore({ ...tuning, folder: join(folder, 'store'), compaction });
+export async function openNodeStore({
+  folder,
+  compaction,
+  tuning,
+  valueFiles,
+  ...options
+}: NodeStoreOptions): Promise<WalStore> {
+  const store = await openLevelStore({ ...tuning, folder: join(folder, 'store'), compaction, valueFiles });
   const logFolder = join(folder, 'log');
   try {
     const disk = await openLogFiles(logFolder);

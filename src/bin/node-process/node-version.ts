@@ -2,6 +2,7 @@ import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
 import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN, type SoftwareVersion } from '../../core/wire-version.js';
 import { StartFailure } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
+import type { NodeStoreOptions } from './node-store.js';
 import { usesZones, type Layout } from '../../core/members/rebalance-plan.js';
 
 /**
@@ -23,4 +24,13 @@ export function checkWireVersionFor(layout: Layout | null): void {
   if (!usesZones(layout) || supportsFeature('zones', wireVersion)) return;
   const message = `The cluster has zones, which wire version ${wireVersion} lacks. Nothing was started. Unset FULCRUM_WIRE_VERSION.`;
   throw new StartFailure(NODE_EXIT.badConfiguration, 'INVALID_ARGUMENT', undefined, message);
+}
+
+/**
+ * A store starts to use value files only when every node is upgraded, so that an unfinished upgrade rolls back without
+ * a conversion. A node that is held at an older wire version converts its store back.
+ */
+export function valueFilesAt(commonWireVersion: () => number | undefined): NodeStoreOptions['valueFiles'] {
+  if (!supportsFeature('valueFiles', localNodeVersion().wireVersion)) return 'remove';
+  return () => supportsFeature('valueFiles', commonWireVersion() ?? WIRE_VERSION_MIN);
 }

@@ -8,6 +8,7 @@ import { compareIn, type KeyRange } from '../../core/scan/key-range.js';
 import { SortedKeys } from '../../core/scan/sorted-keys.js';
 import type { RecordCodec, RecordReadMode } from '../../ports/codecs.js';
 import {
+  hasLargeValue,
   METADATA_SPACES,
   type MetadataChange,
   type MetadataSpace,
@@ -37,6 +38,8 @@ interface Generation {
   readonly removed: Set<string>;
   /** The keys that the backing store may not have yet. */
   readonly added: SortedKeys;
+  /** The keys that were given a large value. A checkpoint flushes them in key order. */
+  readonly large: SortedKeys;
   isEmpty: boolean;
   next: Generation | undefined;
 }
@@ -108,9 +111,10 @@ export class PendingChanges {
    * next.
    */
   *all(): Slices {
-    const { records, removed } = this.#newest;
+    const { records, removed, large } = this.#newest;
     this.#newest = this.#newest.next = this.#generation();
-    yield* this.#recordsOf(records.keys(), Infinity);
+    const sorted = new Set(large.within({ from: '', to: '', reverse: false }, Infinity));
+    yield* this.#recordsOf(withFirst(sorted, records.keys()), Infinity);
     yield* this.#recordsOf(removed, Infinity);
     this.#oldest = this.#newest;
     for (const space of METADATA_SPACES) yield* this.notesOf(space);
@@ -160,15 +164,17 @@ export class PendingChanges {
       records: new RecordTable(Infinity, this.codec, this.seed),
       removed: new Set(),
       added: new SortedKeys(),
+      large: new SortedKeys(),
       isEmpty: true,
       next: undefined,
     };
   }
 
   #addRecord({ key, record, overwrites }: StoreChange): void {
-    const { records, removed, added } = this.#newest;
+    const { records, removed, added, large } = this.#newest;
     this.#newest.isEmpty = false;
     if (overwrites !== true && record !== null) added.add(key);
+    if (hasLargeValue(record)) large.insert(key);
     if (record === null) {
       records.delete(key);
       removed.add(key);
@@ -190,6 +196,11 @@ export class PendingChanges {
     for (const records of inSlices(keys, count, changeOf, ({ record }) => record?.state?.size ?? 0))
       yield { records, notes: [] };
   }
+}
+
+function* withFirst(first: ReadonlySet<string>, keys: Iterable<string>): Generator<string> {
+  yield* first;
+  for (const key of keys) if (!first.has(key)) yield key;
 }
 
 function newestFrom(

@@ -15,7 +15,9 @@ const HEAD_BYTES = 7;
 const [FULL, LAST] = [1, 4];
 
 const keys = Array.from({ length: 4_500 }, (_, index) => `key/${index}`);
-const records = keys.map((key) => ({ key, record: textRecord(key) }));
+/** Every tenth value is large enough for a value file. */
+const textAt = (key: string): string => (key.endsWith('0') ? key.repeat(150) : key);
+const records = keys.map((key) => ({ key, record: textRecord(textAt(key)) }));
 const root = await mkdtemp(join(tmpdir(), 'fulcrum-power-cut-'));
 test.after.always(() => rm(root, { recursive: true, force: true }));
 
@@ -47,6 +49,7 @@ test('a power cut in any write of a checkpoint loses nothing, and damage to an e
   const openWith = async (bytes: Buffer) => {
     const folder = await mkdtemp(join(root, 'cut-'));
     cpSync(before, folder, { recursive: true });
+    cpSync(join(live, 'store', '000001.val'), join(folder, 'store', '000001.val'));
     await writeFile(join(folder, 'store', name), bytes);
     return openedNodeStore(folder);
   };
@@ -58,7 +61,7 @@ test('a power cut in any write of a checkpoint loses nothing, and damage to an e
       const found = await read(reopened, keys);
       await reopened.close();
       t.deepEqual(
-        keys.filter((key, index) => textOf(found[index]) !== key),
+        keys.filter((key, index) => textOf(found[index]) !== textAt(key)),
         [],
       );
     }

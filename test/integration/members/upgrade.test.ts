@@ -1,9 +1,10 @@
 /** Rolling upgrades of a cluster under load. */
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
 import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { fixture } from '../../fixtures/fixture.js';
 import { until } from '../calls/client-helpers.js';
@@ -54,6 +55,30 @@ test.serial('a rolling upgrade and downgrade under load fails no call and loses 
   t.log(`${load.count} calls`);
   const found = await Promise.all(acknowledged.map(async ([key]) => [key, (await client.get<number>(key)).value]));
   t.deepEqual(found, acknowledged);
+});
+
+test.serial('nodes use value files only after the last upgrade, and a held node converts them back', async (t) => {
+  t.timeout(300_000);
+  startAt(10);
+  await using cluster = await startCluster();
+  const client = await cluster.connect({ timeoutMs: 30_000 });
+  const restart = (id: string, version: number) => {
+    startAt(version);
+    return cluster.restart(id);
+  };
+  const hasFiles = async () =>
+    (await readdir(join(dirname(cluster.file), 'n1', 'store'))).some((name) => name.endsWith('.val'));
+  await restart('n1', NEW);
+  await client.put('during', 'a'.repeat(2_000), { level: 'ALL' });
+  await restart('n1', NEW);
+  t.false(await hasFiles());
+
+  for (const id of ['n2', 'n3']) await restart(id, NEW);
+  await client.put('after', 'b'.repeat(2_000), { level: 'ALL' });
+  t.true(await waitUntil(hasFiles, 60_000));
+  await restart('n1', 10);
+  t.false(await hasFiles());
+  t.is((await client.get('after', { level: 'ALL' })).value, 'b'.repeat(2_000));
 });
 
 test.serial('data folders written at wire version 8 open with their data intact', async (t) => {

@@ -1,0 +1,156 @@
+/**
+ * Garbage collection of value files. An entry is live while its key's pointer names it. The collector moves a file's
+ * live entries through the store's write queue, unlists the file, and only then deletes it, so a crash at any step
+ * leaves every pointer valid.
+ */
+import { formatEntry, RECORD_PREFIX, type LevelDatabase } from './level-database.js';
+import type { LevelChange, MakeChanges } from './level-writer.js';
+import { readAhead } from './read-ahead.js';
+import {
+  ENTRY_HEAD_BYTES,
+  entryAt,
+  keyEndOf,
+  keyOfEntry,
+  pointerIn,
+  recordOfEntry,
+  type ValuePointer,
+} from './value-entry.js';
+import { listingKey, VALUE_FILE_BYTES, verifiedContent, type ValueFile, type ValueFiles } from './value-files.js';
+
+/** Limits of one write. They equal those of a checkpoint's slices, with which the writes alternate. */
+const STEP_ENTRIES = 2_048;
+const STEP_BYTES = 4 * 1024 * 1024;
+/** The file that takes appends is collected only from this size on. */
+const ACTIVE_BYTES_MIN = 4 * 1024 * 1024;
+/** A search for garbage is due when appends since the last one reach this share of all files, or one full file. */
+const GROWTH_SHARE = 1 / 8;
+/** One sample in this many is read first. If those are all live, the file is kept. */
+const FIRST_SAMPLES_STRIDE = 4;
+
+interface ValueCollectorDeps {
+  readonly database: LevelDatabase;
+  readonly values: ValueFiles;
+  /** Writes through the store's queue. No other write runs between the call of `make` and the commit. */
+  readonly write: (make: MakeChanges) => Promise<void>;
+  /** Resolves once the reads that are now in flight have ended. */
+  readonly readsEnded: () => Promise<unknown>;
+}
+
+interface Located {
+  readonly key: string;
+  readonly offset: number;
+}
+
+/** Returns what LevelDB should hold in place of a pointer to this entry. */
+type Move = (entry: Buffer, pointer: ValuePointer) => Uint8Array;
+
+export class ValueCollector {
+  #searchedAtBytes = 0;
+
+  constructor(private readonly deps: ValueCollectorDeps) {}
+
+  /** Whether enough was appended that overwrites may have left much garbage. */
+  get isDue(): boolean {
+    const { appendedBytes, files } = this.deps.values;
+    const total = [...files.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+    return appendedBytes - this.#searchedAtBytes >= Math.max(VALUE_FILE_BYTES, GROWTH_SHARE * total);
+  }
+
+  /** Yields each file of which about half or more is garbage. */
+  async *search(signal: AbortSignal): AsyncGenerator<{ readonly id: number; readonly liveBytes: number }> {
+    const { values } = this.deps;
+    // Take the list in the write queue, where every appended entry has its pointer.
+    let files: readonly ValueFile[] = [];
+    if (values.files.size > 0) await this.#inQueue(() => (files = [...values.files.values()]));
+    this.#searchedAtBytes = values.appendedBytes;
+    for (const { id, bytes, samples } of files) {
+      signal.throwIfAborted();
+      if (values.isActive(id) && bytes < ACTIVE_BYTES_MIN) continue;
+      const first = samples.filter((_, index) => index % FIRST_SAMPLES_STRIDE === 0);
+      if (bytes >= VALUE_FILE_BYTES && (await this.#liveShare(id, first)) === 1) continue;
+      const share = await this.#liveShare(id, samples);
+      if (share <= 1 / 2) yield { id, liveBytes: share * bytes };
+    }
+  }
+
+  /** Moves a file's live entries to the newest file, and returns the number of bytes freed. */
+  collect(id: number): Promise<number> {
+    return this.#empty(id, (entry, { recordBytes }) => this.deps.values.copy(entry, recordBytes));
+  }
+
+  /** Moves every record back into LevelDB, so that releases before 0.3.0 can open the store. */
+  async removeFiles(onProgress?: (done: number, total: number) => void): Promise<void> {
+    const ids = [...this.deps.values.files.keys()];
+    for (const [done, id] of ids.entries()) {
+      await this.#empty(id, recordOfEntry);
+      onProgress?.(done + 1, ids.length);
+    }
+    await this.deps.write(() => [formatEntry(false)]);
+  }
+
+  async #empty(id: number, move: Move): Promise<number> {
+    const { values, write, readsEnded } = this.deps;
+    await this.#inQueue(() => values.seal(id));
+    const file = values.files.get(id)!;
+    let freed = file.bytes;
+    for await (const read of readAhead([values.pathOf(id)])) {
+      const content = verifiedContent(file, read);
+      const moved = function* (live: ReadonlyMap<Located, ValuePointer>): Generator<LevelChange> {
+        for (const [{ key, offset }, pointer] of live) {
+          freed -= pointer.length;
+          yield { key: RECORD_PREFIX + key, value: move(entryAt(content, offset), pointer) };
+        }
+      };
+      for (const entries of stepsOf(content)) {
+        // A dead entry stays dead. A live one is checked again in the queue, because a write may replace it meanwhile.
+        const live = [...(await this.#live(id, entries)).keys()];
+        if (live.length > 0) await write(async () => moved(await this.#live(id, live)));
+      }
+    }
+    await write(() => [{ key: listingKey(id), value: null }]);
+    await readsEnded();
+    await values.delete(id);
+    return freed;
+  }
+
+  #inQueue(run: () => unknown): Promise<void> {
+    return this.deps.write(() => {
+      run();
+      return [];
+    });
+  }
+
+  async #liveShare(id: number, offsets: readonly number[]): Promise<number> {
+    const handle = this.deps.values.handleOf(id)!;
+    const entries: Located[] = [];
+    for (const offset of offsets) {
+      const start = async (length: number): Promise<Buffer> =>
+        (await handle.read(Buffer.alloc(length), 0, length, offset)).buffer;
+      entries.push({ offset, key: keyOfEntry(await start(keyEndOf(await start(ENTRY_HEAD_BYTES)))) });
+    }
+    return (await this.#live(id, entries)).size / entries.length;
+  }
+
+  async #live(id: number, entries: readonly Located[]): Promise<Map<Located, ValuePointer>> {
+    const stored = await this.deps.database.getMany(entries.map(({ key }) => RECORD_PREFIX + key));
+    const live = new Map<Located, ValuePointer>();
+    for (const [index, entry] of entries.entries()) {
+      const pointer = pointerIn(stored[index]);
+      if (pointer?.file === id && pointer.offset === entry.offset) live.set(entry, pointer);
+    }
+    return live;
+  }
+}
+
+function* stepsOf(content: Buffer): Generator<Located[]> {
+  for (let offset = 0; offset < content.length;) {
+    const entries: Located[] = [];
+    const end = Math.min(content.length, offset + STEP_BYTES);
+    while (offset < end && entries.length < STEP_ENTRIES) {
+      const entry = entryAt(content, offset);
+      entries.push({ key: keyOfEntry(entry), offset });
+      offset += entry.length;
+    }
+    yield entries;
+  }
+}

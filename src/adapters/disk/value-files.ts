@@ -1,0 +1,175 @@
+/**
+ * Append-only files that hold large records, so that LevelDB's compactions rewrite only keys and pointers. An append is
+ * synced before the LevelDB batch that points to it. That batch also holds the file's new length and checksum, so
+ * anything beyond them is the remainder of an interrupted write, and any difference within them is damage.
+ */
+import { open, readdir, rm, type FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
+import { endOfPrefix } from '../../core/scan/key-range.js';
+import { crc32c } from './crc32c.js';
+import { formatEntry, VALUE_FILE_PREFIX, type LevelDatabase } from './level-database.js';
+import type { LevelChange } from './level-writer.js';
+import { PRIVATE_FILE, syncFolder } from './private-files.js';
+import { readAhead } from './read-ahead.js';
+import { encodePointer, EntryBuffer } from './value-entry.js';
+
+/** A file of this size takes no further appends. Verification and collection hold a whole file in memory. */
+export const VALUE_FILE_BYTES = 32 * 1024 * 1024;
+const BYTES_PER_SAMPLE = VALUE_FILE_BYTES / 64;
+/** Spreads the samples unevenly, so that they do not coincide with a periodic pattern of deletions. */
+const GOLDEN_RATIO = 1.618_033_988_75;
+
+/** Stored in LevelDB as JSON. */
+export interface ValueFile {
+  readonly id: number;
+  readonly bytes: number;
+  readonly checksum: number;
+  /** Offsets of entries, chosen in proportion to their size. Their live share estimates that of the file. */
+  readonly samples: readonly number[];
+}
+
+/** The calls of one write, from {@link begin} to {@link append}, must not overlap with those of another. */
+export class ValueFiles {
+  readonly #files = new Map<number, ValueFile>();
+  readonly #handles = new Map<number, FileHandle>();
+  readonly #entries = new EntryBuffer();
+  /** The file that takes the next append. Each process starts a new one. */
+  #active = emptyFile(1);
+  /** The active file as it will be after the next append. */
+  #staged = this.#active;
+  /** Bytes appended since the store opened. */
+  appendedBytes = 0;
+
+  constructor(private readonly folder: string) {}
+
+  get files(): ReadonlyMap<number, ValueFile> {
+    return this.#files;
+  }
+
+  isActive(id: number): boolean {
+    return id === this.#active.id;
+  }
+
+  handleOf(id: number): FileHandle | undefined {
+    return this.#handles.get(id);
+  }
+
+  pathOf(id: number): string {
+    return join(this.folder, nameOf(id));
+  }
+
+  /** Verifies and opens the files that the database lists, and deletes the others. Throws if one is damaged. */
+  async open(database: LevelDatabase, onProgress?: (done: number, total: number) => void): Promise<void> {
+    const stored = await database.values({ gt: VALUE_FILE_PREFIX, lt: endOfPrefix(VALUE_FILE_PREFIX) }).all();
+    const listed = stored.map((bytes) => JSON.parse(Buffer.from(bytes).toString()) as ValueFile);
+    for await (const content of readAhead(listed.map(({ id }) => this.pathOf(id)))) {
+      const file = listed[this.#files.size]!;
+      verifiedContent(file, content);
+      this.#handles.set(file.id, await open(this.pathOf(file.id)));
+      this.#files.set(file.id, file);
+      if (file.id >= this.#active.id) this.#active = emptyFile(file.id + 1);
+      onProgress?.(this.#files.size, listed.length);
+    }
+    for (const name of await readdir(this.folder))
+      if (/^\d+\.val$/.test(name) && !this.#files.has(Number.parseInt(name, 10))) await rm(join(this.folder, name));
+  }
+
+  /** Starts a write, and discards the entries of one that failed. */
+  begin(): void {
+    if (this.#active.bytes >= VALUE_FILE_BYTES) this.seal(this.#active.id);
+    this.#entries.length = 0;
+    this.#staged = this.#active;
+  }
+
+  /** Directs later appends away from this file. No entries may be staged. */
+  seal(id: number): void {
+    if (this.isActive(id)) this.#staged = this.#active = emptyFile(id + 1);
+  }
+
+  /** Stages an encoded record. Returns its pointer, which is valid until the next call. */
+  add(key: string, record: Uint8Array): Uint8Array {
+    const at = this.#entries.length;
+    this.#entries.add(key, record);
+    return this.#pointerFrom(at, record.length);
+  }
+
+  /** Like {@link add}, for an entry of another file. */
+  copy(entry: Buffer, recordBytes: number): Uint8Array {
+    const at = this.#entries.length;
+    this.#entries.copy(entry);
+    return this.#pointerFrom(at, recordBytes);
+  }
+
+  /** Yields `changes`, which may stage entries, and then the changes that list those entries' file. */
+  *withListing(changes: Iterable<LevelChange>): Generator<LevelChange> {
+    yield* changes;
+    const { bytes: added } = this.#entries;
+    if (added.length === 0) return;
+    const { id, bytes, checksum } = this.#active;
+    this.#staged = { ...this.#staged, bytes: bytes + added.length, checksum: crc32c(added, checksum) };
+    yield { key: listingKey(id), value: Buffer.from(JSON.stringify(this.#staged)) };
+    if (bytes === 0) yield formatEntry(true);
+  }
+
+  /** Makes the staged entries durable. No write may follow a failure. */
+  async append(): Promise<void> {
+    if (this.#entries.length === 0) return;
+    const { id } = this.#active;
+    if (!this.#handles.has(id)) {
+      this.#handles.set(id, await open(this.pathOf(id), 'wx+', PRIVATE_FILE));
+      await syncFolder(this.folder);
+    }
+    const handle = this.#handles.get(id)!;
+    const { bytes } = this.#entries;
+    for (let at = 0; at < bytes.length;)
+      at += (await handle.write(bytes, at, bytes.length - at, this.#active.bytes + at)).bytesWritten;
+    await handle.datasync();
+    this.appendedBytes += bytes.length;
+    this.#files.set(id, (this.#active = this.#staged));
+  }
+
+  /** Deletes a file that the database no longer lists and no read still needs. */
+  async delete(id: number): Promise<void> {
+    const handle = this.#handles.get(id);
+    this.#files.delete(id);
+    this.#handles.delete(id);
+    await handle?.close();
+    await rm(this.pathOf(id), { force: true });
+  }
+
+  async close(): Promise<void> {
+    for (const handle of this.#handles.values()) await handle.close();
+  }
+
+  #pointerFrom(at: number, recordBytes: number): Uint8Array {
+    const { id, bytes } = this.#active;
+    const [offset, length] = [bytes + at, this.#entries.length - at];
+    while (samplePosition(this.#staged.samples.length) < offset + length)
+      this.#staged = { ...this.#staged, samples: [...this.#staged.samples, offset] };
+    return encodePointer({ file: id, offset, length, recordBytes });
+  }
+}
+
+/** Returns the committed part of a file's content. Throws if that part is missing or damaged. */
+export function verifiedContent({ id, bytes, checksum }: ValueFile, content: Buffer | undefined): Buffer {
+  if (content === undefined) throw new Error(`corruption: ${nameOf(id)} is missing`);
+  const committed = content.subarray(0, bytes);
+  if (committed.length === bytes && crc32c(committed) === checksum) return committed;
+  throw new Error(`corruption: ${nameOf(id)} does not match its checksum`);
+}
+
+export function listingKey(id: number): string {
+  return VALUE_FILE_PREFIX + nameOf(id);
+}
+
+function nameOf(id: number): string {
+  return `${String(id).padStart(6, '0')}.val`;
+}
+
+function emptyFile(id: number): ValueFile {
+  return { id, bytes: 0, checksum: 0, samples: [] };
+}
+
+function samplePosition(index: number): number {
+  return (index + ((index * GOLDEN_RATIO) % 1)) * BYTES_PER_SAMPLE;
+}

@@ -1,0 +1,18 @@
+import type { GrpcServer } from '../../adapters/grpc/grpc-server.js';
+import type { Node } from '../../node/node.js';
+
+const HEALTH_PERIOD_MS = 100;
+
+/** Keeps the gRPC health status equal to the node's readiness. Returns a function that stops and reports NOT_SERVING. */
+export function publishHealth(node: Node, grpc: GrpcServer): () => void {
+  let serving = false;
+  const timer = setInterval(() => {
+    if (node.ready() === serving) return;
+    serving = !serving;
+    grpc.setServing(serving);
+  }, HEALTH_PERIOD_MS);
+  return () => {
+    clearInterval(timer);
+    grpc.setServing(false);
+  };
+}

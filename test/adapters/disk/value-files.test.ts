@@ -1,0 +1,275 @@
+import { createHash } from 'node:crypto';
+import {
+  appendFileSync,
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test from 'ava';
+import { Level } from 'level';
+import { SeededRandom } from '../../../chaos/measure/seeded-random.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
+import { openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
+import { openLevelStore, type LevelStoreOptions } from '../../../src/adapters/disk/level-store.js';
+import { LevelWriter, type MakeChanges } from '../../../src/adapters/disk/level-writer.js';
+import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
+import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
+import { ValueCollector } from '../../../src/adapters/disk/value-collector.js';
+import { ValueFiles } from '../../../src/adapters/disk/value-files.js';
+import { ValueReader } from '../../../src/adapters/disk/value-reader.js';
+import { CodecError } from '../../../src/adapters/wire/codec-error.js';
+import type { Store } from '../../../src/ports/store.js';
+import { textOf, textRecord } from '../../conformance/records.js';
+import { list, read, scan, write } from '../../conformance/store-calls.js';
+
+const root = mkdtempSync(join(tmpdir(), 'fulcrum-value-files-'));
+test.after.always(() => rmSync(root, { recursive: true, force: true }));
+
+const KEYS = Array.from({ length: 40 }, (_, index) => `${['k', '\ufeffé', '東'.repeat(300)][index % 3]}/${index}`);
+const newFolder = () => mkdtempSync(join(root, 'store-'));
+const open = (folder: string, options: Partial<LevelStoreOptions> = {}) =>
+  openLevelStore({ folder, valueFiles: () => true, ...options });
+const filesIn = (folder: string) =>
+  readdirSync(folder)
+    .filter((name) => name.endsWith('.val'))
+    .map((name) => join(folder, name));
+const bytesIn = (folder: string) =>
+  filesIn(folder).reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0);
+const noise = (seed: string, outputLength = 600) =>
+  createHash('shake128', { outputLength }).update(seed).digest('base64');
+const texts = async (store: Store) => (await read(store, KEYS)).map(textOf);
+const put = (store: Store, text: (key: string) => string, keys = KEYS) =>
+  write(
+    store,
+    keys.map((key) => ({ key, record: textRecord(text(key)) })),
+  );
+
+function copyOf(folder: string): string {
+  const copy = newFolder();
+  cpSync(folder, copy, { recursive: true });
+  return copy;
+}
+
+async function filled(text: (key: string) => string = noise): Promise<string> {
+  const folder = newFolder();
+  const store = await open(folder);
+  await put(store, text);
+  await store.close();
+  return folder;
+}
+
+async function textsIn(folder: string, options?: Partial<LevelStoreOptions>) {
+  const store = await open(folder, options);
+  return texts(store).finally(() => store.close());
+}
+
+async function formatOf(folder: string) {
+  const database = new Level(folder);
+  return database.get('mformat').finally(() => database.close());
+}
+
+function compacting() {
+  const seen = { collected: 0, failures: [] as unknown[] };
+  const listener = {
+    compacted: () => void (seen.collected += 1),
+    failed: (error: unknown) => void seen.failures.push(error),
+  };
+  return { seen, compaction: { listener, periodMs: 1 } };
+}
+
+/** Opens a store's components, and calls `step` before and after each durable step of a write. */
+async function components(folder: string, step: () => unknown = () => undefined) {
+  const [database, values] = [await openLevelDatabase(folder, {}), new ValueFiles(folder)];
+  await values.open(database);
+  const writer = new LevelWriter(database);
+  const queue = async (make: MakeChanges) => {
+    await step();
+    values.begin();
+    await writer.stage(values.withListing(await make()));
+    await values.append();
+    await step();
+    await writer.commit();
+    await step();
+  };
+  const collector = new ValueCollector({ database, values, write: queue, readsEnded: async () => undefined });
+  return { database, values, collector, close: () => Promise.all([database.close(), values.close()]) };
+}
+
+test('a store with value files answers like one without, through collections and restarts', async (t) => {
+  const [random, folder, { seen, compaction }] = [new SeededRandom(1), newFolder(), compacting()];
+  const reference = await openLevelStore({ folder: newFolder() });
+  const recordOf = (seed: string) => {
+    const text = [
+      undefined,
+      seed,
+      'x'.repeat(511 + random.below(2)),
+      seed.repeat(2_000),
+      noise(seed, random.below(9_000)),
+    ][random.below(5)];
+    return text === undefined ? null : textRecord(text);
+  };
+  for (let restart = 0; restart < 8 || seen.collected < 5; restart += 1) {
+    const store = await open(folder, { compaction });
+    for (let round = 0; round < 10; round += 1) {
+      const changes = KEYS.filter(() => random.below(5) === 0).map((key) => ({
+        key,
+        record: recordOf(String(random.below(1e6))),
+      }));
+      const [from, limit, reverse] = [KEYS[random.below(KEYS.length)]!, 1 + random.below(40), random.below(2) === 0];
+      const answers = async (one: Store) => {
+        await write(one, changes);
+        const { entries, more } = await scan(one, from, limit);
+        return [
+          await texts(one),
+          await list(one, { from, reverse }, limit),
+          more,
+          entries.map(({ key, record }) => [key, textOf(record)]),
+        ];
+      };
+      t.deepEqual(await answers(store), await answers(reference));
+    }
+    await store.close();
+  }
+  await reference.close();
+  t.deepEqual(seen.failures, []);
+});
+
+test('overwrites and deletions free disk space while reads continue', async (t) => {
+  const [folder, { seen, compaction }] = [newFolder(), compacting()];
+  const store = await open(folder, { compaction });
+  const large = noise('large', 150_000);
+  const kept = KEYS.slice(0, 4);
+  await put(store, noise, kept);
+  const work = (async () => {
+    for (let round = 0; round < 12; round += 1) await put(store, () => large, KEYS.slice(4));
+    await write(
+      store,
+      KEYS.slice(4).map((key) => ({ key, record: null })),
+    );
+    return waitUntil(() => bytesIn(folder) < 2 ** 22, 120_000);
+  })();
+  const pending = () => new Promise((resolve) => setTimeout(resolve, 1, 'pending'));
+  while ((await Promise.race([work, pending()])) === 'pending')
+    t.deepEqual(
+      (await read(store, kept)).map(textOf),
+      kept.map((key) => noise(key)),
+    );
+  t.true(await work);
+  await store.close();
+  t.deepEqual(seen.failures, []);
+});
+
+test('a page counts the size of the records, not of their pointers or compressed entries', async (t) => {
+  const folder = await filled(() => 'x'.repeat(1_000_000));
+  t.true(bytesIn(folder) < 4_000_000);
+  const store = await open(folder);
+  const { entries, more } = await scan(store);
+  await store.close();
+  t.deepEqual([entries.length, more], [5, true]);
+});
+
+for (const action of ['collection', 'conversion']) {
+  test(`a power cut at any step of a ${action} loses nothing`, async (t) => {
+    const text = (key: string) => noise(key, 90_000);
+    const folder = await filled(text);
+    const cuts: string[] = [];
+    const { collector, close } = await components(folder, () => cuts.push(copyOf(folder)));
+    await (action === 'collection' ? collector.collect(1) : collector.removeFiles());
+    await close();
+    t.true(cuts.length >= 12);
+    for (const cut of [...cuts, folder]) {
+      for (const file of filesIn(cut)) appendFileSync(file, 'a torn append');
+      if (filesIn(cut).length > 0) t.is(await formatOf(cut), '4');
+      const store = await open(cut);
+      await put(store, noise, ['later']);
+      await store.close();
+      t.true((await textsIn(cut)).every((found, at) => found === text(KEYS[at]!)));
+    }
+  });
+}
+
+test('a collection does not restore a record that was replaced after it was found live', async (t) => {
+  const folder = await filled();
+  let steps = 0;
+  const { database, collector, close } = await components(folder, async () => {
+    // The first write seals the file. The second one moves the entries.
+    if ((steps += 1) !== 4) return;
+    await database.put(`r${KEYS[0]}`, encodeRecord(textRecord('newer')).slice());
+    await database.del(`r${KEYS[1]}`);
+  });
+  await collector.collect(1);
+  await close();
+  t.deepEqual((await textsIn(folder)).slice(0, 3), ['newer', undefined, noise(KEYS[2]!)]);
+});
+
+test('a store with a changed, shortened or missing value file does not open', async (t) => {
+  const folder = await filled();
+  const file = filesIn(folder)[0]!;
+  const content = readFileSync(file);
+  const flipped = [0, 4, 8, 5_000, content.length - 1].map((at) => content.with(at, content[at]! ^ 1));
+  for (const damaged of [...flipped, content.subarray(0, -1), Buffer.alloc(0), undefined]) {
+    if (damaged === undefined) rmSync(file);
+    else writeFileSync(file, damaged);
+    await t.throwsAsync(open(folder), { instanceOf: DamagedStore, message: /000001\.val/ });
+  }
+  writeFileSync(file, content);
+  t.is((await textsIn(folder))[0], noise(KEYS[0]!));
+});
+
+test('damage while the store is open fails the read, and a collection keeps the file', async (t) => {
+  const folder = await filled();
+  const file = filesIn(folder)[0]!;
+  const content = readFileSync(file);
+  const store = await open(folder);
+  for (const damaged of [content.subarray(0, 100), ...[4, 5, 8, 400].map((at) => content.with(at, content[at]! ^ 1))]) {
+    writeFileSync(file, damaged);
+    await t.throwsAsync(read(store, [KEYS[0]!]), { instanceOf: CodecError, message: /"k\/0".*damaged/ });
+  }
+  await store.close();
+  writeFileSync(file, content);
+  const { collector, close } = await components(folder);
+  writeFileSync(file, content.with(8, 0));
+  await t.throwsAsync(collector.collect(1), { message: /checksum/ });
+  await close();
+  t.deepEqual(filesIn(folder), [file]);
+});
+
+test('reads in the thread pool return the same records as synchronous ones', async (t) => {
+  const { database, values, close } = await components(await filled());
+  const resolved = async (readMs: number) => {
+    const stored = await database.getMany(KEYS.map((key) => `r${key}`));
+    let clockReads = 0;
+    await new ValueReader(values, () => readMs * clockReads++).resolve(KEYS, stored);
+    return { stored, synchronous: clockReads / 2 };
+  };
+  const [fast, slow] = [await resolved(0), await resolved(1)];
+  await close();
+  t.deepEqual(slow.stored, fast.stored);
+  t.is(fast.synchronous, KEYS.length);
+  t.true(slow.synchronous < 10);
+});
+
+test('a store keeps format 3 until it has a value file, and returns to it after a conversion', async (t) => {
+  const folder = newFolder();
+  for (const [isAllowed, text, format] of [
+    [false, noise, '3'],
+    [true, () => 'small', '3'],
+    [true, noise, '4'],
+  ] as const) {
+    const store = await open(folder, { valueFiles: () => isAllowed });
+    await put(store, text);
+    await store.close();
+    t.is(await formatOf(folder), format);
+  }
+  t.deepEqual(
+    await textsIn(folder, { valueFiles: 'remove' }),
+    KEYS.map((key) => noise(key)),
+  );
+  t.deepEqual([await formatOf(folder), filesIn(folder)], ['3', []]);
+});
