@@ -30,6 +30,9 @@ const SLICE_BYTES = 4 * 1024 * 1024;
 /** Maximum keys sorted in one event loop iteration, which takes about two milliseconds. */
 const SORT_STEP_KEYS = 4_096;
 
+/** Keys with large values that a checkpoint sorts at once. Longer runs scan faster, but block the event loop longer. */
+const RUN_KEYS = 32_768;
+
 export type Slices = Generator<StoreBatch, void>;
 
 /** The records that changed between the starts of two checkpoints. A generation is freed as a unit. */
@@ -39,7 +42,7 @@ interface Generation {
   /** The keys that the backing store may not have yet. */
   readonly added: SortedKeys;
   /** The keys that were given a large value. A checkpoint flushes them in key order. */
-  readonly large: SortedKeys;
+  readonly large: Set<string>;
   isEmpty: boolean;
   next: Generation | undefined;
 }
@@ -113,8 +116,7 @@ export class PendingChanges {
   *all(): Slices {
     const { records, removed, large } = this.#newest;
     this.#newest = this.#newest.next = this.#generation();
-    const sorted = new Set(large.within({ from: '', to: '', reverse: false }, Infinity));
-    yield* this.#recordsOf(withFirst(sorted, records.keys()), Infinity);
+    yield* this.#recordsOf(sortedFirst(large, records.keys()), Infinity);
     yield* this.#recordsOf(removed, Infinity);
     this.#oldest = this.#newest;
     for (const space of METADATA_SPACES) yield* this.notesOf(space);
@@ -164,7 +166,7 @@ export class PendingChanges {
       records: new RecordTable(Infinity, this.codec, this.seed),
       removed: new Set(),
       added: new SortedKeys(),
-      large: new SortedKeys(),
+      large: new Set(),
       isEmpty: true,
       next: undefined,
     };
@@ -174,7 +176,7 @@ export class PendingChanges {
     const { records, removed, added, large } = this.#newest;
     this.#newest.isEmpty = false;
     if (overwrites !== true && record !== null) added.add(key);
-    if (hasLargeValue(record)) large.insert(key);
+    if (hasLargeValue(record)) large.add(key);
     if (record === null) {
       records.delete(key);
       removed.add(key);
@@ -198,8 +200,9 @@ export class PendingChanges {
   }
 }
 
-function* withFirst(first: ReadonlySet<string>, keys: Iterable<string>): Generator<string> {
-  yield* first;
+/** Yields `first` in sorted runs, and then the other keys. */
+function* sortedFirst(first: ReadonlySet<string>, keys: Iterable<string>): Generator<string> {
+  for (const left = [...first]; left.length > 0;) yield* left.splice(0, RUN_KEYS).sort();
   for (const key of keys) if (!first.has(key)) yield key;
 }
 
