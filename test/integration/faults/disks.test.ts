@@ -7,6 +7,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Level } from 'level';
 import { rollbackDisk } from '../../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
 import { FulcrumError, type Client } from '../../../src/index.js';
 import { putAll, refusal, connectToNode, untilAnswered } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
@@ -116,7 +117,10 @@ test.serial('a node that finds a corrupt record logs its key, exits, and recover
   record[record.length - 2]! ^= 1;
   await database.put('rkey/7', record);
   await database.close();
-  await refusal(cluster.restart('n3'));
+  // LevelDB's own checksums are valid, so the node finds the damage only when it reads the record.
+  await cluster.restart('n3');
+  await refusal(client.get('key/7', { level: 'ALL' }));
+  t.true(await waitUntil(() => !cluster.nodes.find(({ id }) => id === 'n3')!.running, 30_000));
   t.regex(await readNodeLog(folder), /The record of key \\"key\/7\\" .* is damaged/);
   await othersServe(t, client);
   await cluster.restart('n3');
