@@ -56,6 +56,8 @@ interface CompactorDeps extends CompactionOptions {
 
 export class LevelCompactor {
   readonly #deps: CompactorDeps;
+  /** For each value file whose collection failed, the time of the next attempt. */
+  readonly #retryAtMs = new Map<number, number>();
   readonly #stop = new AbortController();
   readonly #running: Promise<void>;
   /** Starts as true, because an earlier process may have left garbage. */
@@ -88,6 +90,11 @@ export class LevelCompactor {
     while (await this.#pause(periodMs)) {
       const rest = this.#deletions >= HEAVY_DELETIONS ? REST_FACTOR.afterDeletions : REST_FACTOR.afterWrites;
       const restMs = Math.min(rest * overheadMs, REST_PERIODS_PER_RANGE_MAX * periodMs * this.#ranges);
+      for (const [id, atMs] of this.#retryAtMs) {
+        if (performance.now() < atMs) continue;
+        this.#retryAtMs.delete(id);
+        this.#hasChanged = true;
+      }
       try {
         if (collector.isDue) await this.#collectValues(0);
         if (!this.#hasChanged || performance.now() < endedMs + restMs) continue;
@@ -127,16 +134,28 @@ export class LevelCompactor {
    * the files grow, because it must then keep up with the writes.
    */
   async #collectValues(pauseFactor: number): Promise<number> {
-    const { collector, listener } = this.#deps;
+    const { collector } = this.#deps;
     let overheadMs = -performance.now();
     for await (const { id, liveBytes } of collector.search(this.#stop.signal)) {
       const startedMs = performance.now();
-      await this.#requireSpace(2 * liveBytes + GARBAGE_BYTES_MIN);
-      listener.compacted(await collector.collect(id));
+      if (!this.#retryAtMs.has(id)) await this.#collectFile(id, liveBytes);
       if (!collector.isDue) await this.#pause(pauseFactor * (performance.now() - startedMs));
       overheadMs -= performance.now() - startedMs;
     }
     return overheadMs + performance.now();
+  }
+
+  /** Reports a failure instead of throwing it, so that one damaged file does not keep all other garbage on disk. */
+  async #collectFile(id: number, liveBytes: number): Promise<void> {
+    const { collector, listener } = this.#deps;
+    try {
+      await this.#requireSpace(2 * liveBytes + GARBAGE_BYTES_MIN);
+      listener.compacted(await collector.collect(id));
+    } catch (error) {
+      this.#stop.signal.throwIfAborted();
+      this.#retryAtMs.set(id, performance.now() + RETRY_MS);
+      listener.failed(error);
+    }
   }
 
   /** Compacts the range if that is worthwhile, and returns the number of bytes freed. */

@@ -101,16 +101,32 @@ export class ValueCollector {
           yield { key: RECORD_PREFIX + key, value: move(entryAt(content, offset), pointer) };
         }
       };
-      for (const entries of stepsOf(content)) {
-        // A dead entry stays dead. A live one is checked again in the queue, because a write may replace it meanwhile.
-        const live = [...(await this.#live(id, entries)).keys()];
-        if (live.length > 0) await write(async () => moved(await this.#live(id, live)));
-      }
+      // A dead entry stays dead. A live one is checked again in the queue, because a write may replace it meanwhile.
+      for await (const live of this.#liveSteps(id, content)) await write(async () => moved(await this.#live(id, live)));
     }
     await write(() => [{ key: listingKey(id), value: null }]);
     await readsEnded();
     await values.delete(id);
     return freed;
+  }
+
+  /**
+   * Yields a file's live entries, a full write at a time. Garbage must take no turns in the write queue, or a busy store
+   * would append faster than the collector frees.
+   */
+  async *#liveSteps(id: number, content: Buffer): AsyncGenerator<Located[]> {
+    const step: Located[] = [];
+    let bytes = 0;
+    for (const entries of stepsOf(content)) {
+      for (const [entry, { length }] of await this.#live(id, entries)) {
+        step.push(entry);
+        bytes += length;
+        if (step.length < STEP_ENTRIES && bytes < STEP_BYTES) continue;
+        yield step.splice(0);
+        bytes = 0;
+      }
+    }
+    if (step.length > 0) yield step;
   }
 
   #inQueue(run: () => unknown): Promise<void> {

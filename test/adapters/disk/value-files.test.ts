@@ -66,12 +66,20 @@ async function filled(text: (key: string) => string = noise): Promise<string> {
 
 async function textsIn(folder: string, options?: Partial<LevelStoreOptions>) {
   const store = await open(folder, options);
-  return texts(store).finally(() => store.close());
+  try {
+    return await texts(store);
+  } finally {
+    await store.close();
+  }
 }
 
 async function formatOf(folder: string) {
   const database = new Level(folder);
-  return database.get('mformat').finally(() => database.close());
+  try {
+    return await database.get('mformat');
+  } finally {
+    await database.close();
+  }
 }
 
 function compacting() {
@@ -238,6 +246,47 @@ test('damage while the store is open fails the read, and a collection keeps the 
   await t.throwsAsync(collector.collect(1), { message: /checksum/ });
   await close();
   t.deepEqual(filesIn(folder), [file]);
+});
+
+test('a file that cannot be collected is reported once, and later files are still collected', async (t) => {
+  const [folder, { seen, compaction }] = [await filled(), compacting()];
+  const earlier = await open(folder);
+  await put(earlier, noise, ['later']);
+  await earlier.close();
+  const [damaged, intact] = filesIn(folder).toSorted() as [string, string];
+  const store = await open(folder, { compaction });
+  writeFileSync(damaged, readFileSync(damaged).fill(0, 5_000, 5_010));
+  await put(store, () => 'small');
+  t.true(await waitUntil(() => seen.failures.length > 0, 20_000));
+  await put(store, () => 'small', ['later']);
+  t.true(await waitUntil(() => !filesIn(folder).includes(intact), 20_000));
+  await store.close();
+  t.deepEqual(filesIn(folder), [damaged]);
+  t.is(seen.failures.length, 1);
+});
+
+test('the number of writes of a collection follows the live data, not the garbage', async (t) => {
+  const folder = newFolder();
+  const keys = Array.from({ length: 9_000 }, (_, index) => `key/${index}`);
+  const isKept = (key: string) => key.endsWith('500');
+  const text = noise('text');
+  const store = await open(folder);
+  await put(store, () => text, keys);
+  await put(
+    store,
+    () => 'small',
+    keys.filter((key) => !isKept(key)),
+  );
+  await store.close();
+  let steps = 0;
+  const { collector, close } = await components(folder, () => (steps += 1));
+  await collector.collect(1);
+  await close();
+  t.is(steps / 3, 3, 'one write each seals the file, moves its entries and unlists it');
+  const reopened = await open(folder);
+  const found = (await read(reopened, keys)).map(textOf);
+  await reopened.close();
+  t.true(keys.every((key, at) => found[at] === (isKept(key) ? text : 'small')));
 });
 
 test('reads in the thread pool return the same records as synchronous ones', async (t) => {
