@@ -164,10 +164,11 @@ export class Learner {
         done(isWhole);
       });
     };
-    this.#streamMissing(task.peer, groups, (isComplete) => (isComplete ? pass(Infinity) : done(false)));
+    this.#streamMissing(copy, groups, (isComplete) => (isComplete ? pass(Infinity) : done(false)));
   }
 
-  #streamMissing(peer: string, groups: readonly string[], done: (isComplete: boolean) => void): void {
+  #streamMissing(task: SyncTask, groups: readonly string[], done: (isComplete: boolean) => void): void {
+    const { peer } = task;
     const { context, ring } = this.#deps;
     if (!context.links.supports(peer, 'rangeStreams')) return done(true);
     this.forgetEarlier();
@@ -177,8 +178,8 @@ export class Learner {
       const others = groups.filter((group) => !stream.groups.includes(group));
       stream.run(
         peer,
-        (record, stored) => this.#store(record.key, record, this.#copyRule, stored),
-        (isComplete) => (isComplete ? this.#streamMissing(peer, others, done) : done(false)),
+        (record, stored) => this.#store(record.key, record, this.#copyRule(task, record.key), stored),
+        (isComplete) => (isComplete ? this.#streamMissing(task, others, done) : done(false)),
       );
     };
     const begun = streams.find((stream) => stream.groups.every((group) => groups.includes(group)));
@@ -193,9 +194,16 @@ export class Learner {
     });
   }
 
-  /** Once the epoch has changed, this node may no longer be a learner, so its floor and its promises apply. */
-  readonly #copyRule: MergeRule = (before, record, floor) =>
-    (this.#deps.epoch() === this.#taskEpoch ? mergeForCopy : mergeForCatchUp)(before, record, floor);
+  /**
+   * The floor and the promises apply wherever this node may be a voter: once the epoch has changed, and outside the
+   * task's ranges. A peer in another epoch can send such keys, because it assigns other keys to the same replica sets.
+   */
+  #copyRule({ isMeant }: SyncTask, key: string): MergeRule {
+    return (before, record, floor) => {
+      const isLearner = this.#deps.epoch() === this.#taskEpoch && isMeant(this.#deps.ring.arcOf(key));
+      return (isLearner ? mergeForCopy : mergeForCatchUp)(before, record, floor);
+    };
+  }
 
   #store(key: string, record: TransferredRecord, rule: MergeRule, done: () => void): void {
     this.learnt += 1;
@@ -295,7 +303,8 @@ export class Learner {
     });
   }
 
-  #syncKey({ peer, until }: SyncTask, key: string, done: (isTaken: boolean) => void): void {
+  #syncKey(task: SyncTask, key: string, done: (isTaken: boolean) => void): void {
+    const { peer, until } = task;
     const { context, keyRepair, throttle } = this.#deps;
     // The peer throttles only record fetches. The `agreed` and `given` modes fetch nothing, so throttle them here to
     // protect this node's clients.
@@ -306,7 +315,7 @@ export class Learner {
       if (reply === undefined) return done(false);
       const taken = (): void => done(true);
       if (until !== 'copied') return this.#store(key, reply, settled ? mergeForLearner : mergeForCatchUp, taken);
-      this.#store(key, reply, this.#copyRule, () => throttle.received(transferBytes(key, reply), taken));
+      this.#store(key, reply, this.#copyRule(task, key), () => throttle.received(transferBytes(key, reply), taken));
     });
   }
 }

@@ -73,6 +73,31 @@ test('records older than a purged tombstone are copied in bulk, not settled one 
   t.is(requests(cluster, 'record'), 0);
 });
 
+test('a streamed record cannot bypass the floor of a key on which the receiver votes', (t) => {
+  const { cluster } = filled(10, { tombstoneGraceMs: 1_000 });
+  const key = cluster.key(...STAYING);
+  cluster.written('n1', key, 'gone', 'ALL');
+  cluster.timeline.advance(5_000);
+  const stale = { key, ...cluster.of('n1').store.records.get(key)! };
+  t.truthy(stale.state);
+  cluster.mutated(cluster.delete('n1', key, { level: 'ALL' }));
+  cluster.timeline.advance(5_000);
+  cluster.of('n1').node.collect(key, () => undefined);
+  cluster.timeline.advance(1_000);
+  // A source in another membership epoch can assign other keys to the requested replica sets.
+  cluster.network.passes = ({ frame }) => {
+    for (const reply of frame.kind === 'repaired' ? frame.replies : [])
+      if (reply.kind === 'records') Object.assign(reply, { records: [...reply.records, stale] });
+    return true;
+  };
+  decommission(cluster);
+  t.true(streamed(cluster) > 0);
+  t.deepEqual(
+    STAYING.filter((node) => cluster.of(node).store.records.get(key)?.state?.hasValue === true),
+    [],
+  );
+});
+
 test('pages fit a link of 125 KB/s', (t) => {
   const { cluster, keys } = filled(20_000);
   let longestMs = 0;
