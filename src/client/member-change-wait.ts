@@ -2,11 +2,12 @@
 import { REMOVAL_WAIT_MS } from '../core/defaults.js';
 import { hasMajoritiesWithout } from '../core/members/data-loss-estimate.js';
 import type { Membership } from '../core/ring.js';
+import { supportsFeature } from '../core/wire-version.js';
 import type { Member } from './members.js';
 
 export function describeWait(
-  nodes: readonly Pick<Member, 'id' | 'state' | 'reason'>[],
-  current: Membership,
+  nodes: readonly Pick<Member, 'id' | 'state' | 'reason' | 'wireVersion'>[],
+  current: Membership & { readonly lost: readonly string[] },
   wanted: Membership,
 ): string {
   const down = nodes.filter(({ state }) => state === 'down').map(({ id }) => id);
@@ -15,7 +16,9 @@ export function describeWait(
     return `Waiting for a majority, which is missing without ${names} (down). Start the nodes, or see "fulcrum members --accept-loss" if their disks are lost.`;
   const notVoting = nodes.find(({ reason }) => reason !== '');
   if (notVoting !== undefined) return `Waiting for ${notVoting.id}: ${notVoting.reason}.`;
-  const staying = down.filter((id) => wanted.nodes.includes(id));
+  // Steps do not wait for a node without a vote (docs/protocol.md rule 18j).
+  const awaited = down.filter((id) => !current.lost.includes(id));
+  const staying = awaited.filter((id) => wanted.nodes.includes(id));
   const removed = current.nodes.filter((id) => !wanted.nodes.includes(id));
   const onlyRemovesDead =
     removed.length > 0 &&
@@ -24,7 +27,13 @@ export function describeWait(
     wanted.replicas === current.replicas;
   if (staying.length > 0 && !onlyRemovesDead)
     return `Waiting for ${staying.join(', ')} (down). Start each node, or remove it with "fulcrum remove".`;
-  if (down.length > 1)
-    return `Waiting up to ${REMOVAL_WAIT_MS / 1_000} s for ${names} (down), and then for the other nodes to copy the keys.`;
-  return 'Waiting for the nodes to copy and compare the keys that move.';
+  // A single dead node does not delay its own removal.
+  if (staying.length === 0 && awaited.length <= 1)
+    return 'Waiting for the nodes to copy and compare the keys that move.';
+  const older = nodes.filter(
+    ({ state, wireVersion }) => state !== 'down' && !supportsFeature('revokedVotes', wireVersion),
+  );
+  if (older.length > 0)
+    return `Waiting for ${(staying.length > 0 ? staying : awaited).join(', ')} (down). Start each node, or upgrade ${older.map(({ id }) => id).join(', ')} to release 0.3.0 or later so that the removal can continue.`;
+  return `Waiting up to ${REMOVAL_WAIT_MS / 1_000} s for ${awaited.join(', ')} (down), and then for the other nodes to copy the keys.`;
 }

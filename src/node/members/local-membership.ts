@@ -113,7 +113,11 @@ export class LocalMembership {
     const isOther = isMoved || lost.join() !== lostBefore.join();
     const firstNew = this.#seats.epoch + 1;
     this.#seats = seats;
-    if (given.length > 0) context.log.warn({ lost: given }, 'An operator has declared the data of these nodes lost');
+    if (given.length > 0)
+      context.log.warn(
+        { lost: given },
+        'A removal has revoked the votes of these nodes, or an operator has declared their data lost',
+      );
     if (isOther) ring.setMembership({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
     if (isMoved && layout !== null) context.links.know(layout.addresses);
     context.links.newEpoch();

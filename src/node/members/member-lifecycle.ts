@@ -354,7 +354,8 @@ export class MemberLifecycle {
         this.#reports.begin();
         this.#poll();
         this.#deps.onSeats();
-        if (this.votes && this.#membership.isLost) this.#deps.onDoubt("an operator declared this node's data lost");
+        if (this.votes && this.#membership.isLost)
+          this.#deps.onDoubt("a removal revoked this node's vote, or an operator declared its data lost");
       }
       done();
     });
