@@ -141,6 +141,31 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'votes revoked although a key loses its majority',
+    file: 'core/members/membership-config',
+    find: '!hasMajoritiesWithout(layout, lost) || problemOnTheWay(layout, goal, lost) !== undefined',
+    by: 'false',
+  },
+  {
+    name: 'a streamed range is not settled',
+    file: 'node/members/learner',
+    find: 'if (isWhole) this.#learnOnce(lesson, done);',
+    by: 'if (isWhole && this.hasStreamed) done(true); else if (isWhole) this.#learnOnce(lesson, done);',
+    and: [
+      {
+        file: 'node/members/learner',
+        find: 'streams.unshift(stream);',
+        by: 'streams.unshift(stream); this.hasStreamed = true;',
+      },
+    ],
+  },
+  {
+    name: 'recent changes trusted without comparing the remainders',
+    file: 'node/repair/recent-listing',
+    find: 'remainders[at] !== reply.remainders[at]',
+    by: 'false',
+  },
+  {
     name: 'maxOpTime not learnt',
     file: 'core/register/replica-catch-up',
     find: 'const latest = Math.max(before.maxOpTime, maxOpTime);',

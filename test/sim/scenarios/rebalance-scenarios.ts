@@ -236,6 +236,43 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'purge after a stream',
+    title: 'a backdated tombstone replaces the streamed copy of a purged key',
+    text: `
+      policy PA/EL
+      nodes 4
+      z: put x 1 at ALL via n1              => ok quorum
+      cut repair:n1>n4                                        # n1 cannot end the bulk copy
+      m: remove n3 via n1                   => taken on
+      run 2s
+      d: delete x at ALL via n1             => ok quorum
+      run 300ms
+      k: collect x via n1                   => collected
+      mend
+      run 9s
+      members                               => n1 voting, n2 voting, n4 voting
+      r: get x at ALL via n4                => absent quorum
+    `,
+  },
+  {
+    name: 'old difference',
+    title: 'a recovering replica finds a differing key that no replica lists as recently changed',
+    text: `
+      z: put x 1 at ALL via n1              => ok linearizable
+      run 200ms
+      copy-disk n3
+      d: delete x at ALL via n1             => ok linearizable
+      run 300ms
+      k: collect x via n1                   => collected
+      crash n1 n2 n3                                          # recent changes are kept in memory only
+      old-disk n3
+      start n1 n2 n3
+      run 3s
+      members                               => n1 voting, n2 voting, n3 voting
+      r: get x at ALL via n3                => absent linearizable
+    `,
+  },
+  {
     name: 'only copy',
     title: 'a leaving node hands over writes that only it holds',
     text: `
