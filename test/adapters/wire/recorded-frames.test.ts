@@ -13,7 +13,7 @@ interface Recorded {
 
 const KINDS = 22;
 
-for (const version of [8, 9, 10]) {
+for (const version of [8, 9, 10, 11]) {
   test(`recorded wire version ${version} frames decode correctly and re-encode to identical bytes`, (t) => {
     const recorded = readFileSync(fixture(`version-${version}/frames.jsonl`), 'utf8')
       .trimEnd()
