@@ -196,10 +196,20 @@ class GrpcClientStream {
   }
 }
 
+const STATUS_BY_CODE = new Map<number, status>(
+  Object.values(status)
+    .filter((code) => typeof code !== 'string')
+    .map((code) => [code, code]),
+);
+
 function endIn(headers: IncomingHttpHeaders): CallEnd | undefined {
   const { 'grpc-status': code, 'grpc-message': details, ':status': http } = headers;
   if (code !== undefined)
-    return new CallEnd(Number(code), decoded(String(details ?? 'the server ended the stream')), headers);
+    return new CallEnd(
+      STATUS_BY_CODE.get(Number(code)) ?? status.UNKNOWN,
+      decoded(String(details ?? 'the server ended the stream')),
+      headers,
+    );
   if (http === undefined || Number(http) === constants.HTTP_STATUS_OK) return undefined;
   return new CallEnd(status.UNAVAILABLE, `expected a gRPC response, but received HTTP status ${String(http)}`);
 }

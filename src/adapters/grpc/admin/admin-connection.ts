@@ -52,7 +52,7 @@ export class AdminConnection {
           if (!isAnswered) stream.cancel();
           this.#release(session, isAnswered);
           if (isAnswered && why.code === status.OK) resolve();
-          else reject(why);
+          else reject(why instanceof Error ? why : new Error(String(why)));
         },
       };
       const stream = session.open(path, WIRE_VERSION_MAX, {
