@@ -86,6 +86,8 @@ export abstract class Call extends ListEntry {
   /** The number of attempts that were sent and not definitely refused. Each may have been applied, or may still be. */
   unresolved = 0;
   last: Attempt | null = null;
+  /** How far a slow transfer may extend the deadline. 0 if the deadline is fixed. */
+  deadlineMaxMs = 0;
   /** True if the call belongs to a batch that has already started, such as a later key of `getMany`. */
   isSequel = false;
   /** Whether the call had to wait in the client's queue before it was sent. */
@@ -117,7 +119,7 @@ export abstract class Call extends ListEntry {
   protected constructor(
     readonly key: string,
     /** The call's deadline, on the monotonic clock. */
-    readonly deadlineMs: number,
+    public deadlineMs: number,
     /** The combined size of the key and value. */
     readonly payloadBytes: number,
     /** The node that must serve this call, or null if any node may. */

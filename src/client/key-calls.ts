@@ -158,7 +158,7 @@ export abstract class KeyCalls {
 
   /**
    * Reads several keys and returns one entry per key, in order. A failed read has `ok: false` and an `error`, and does
-   * not affect the others. `timeoutMs` covers the whole batch.
+   * not affect the others. `timeoutMs` covers the whole batch. The default timeout restarts while data moves slowly.
    *
    * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
    * @example

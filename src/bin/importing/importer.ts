@@ -1,5 +1,6 @@
 /** Stores the records of an import file with concurrent writes, and accounts for every record. */
 import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
+import { nextBatchSize } from '../../core/peers/batch-size.js';
 import type { Pair } from '../ndjson.js';
 import type { Source } from './formats.js';
 import { pairOf } from './pairs.js';
@@ -31,6 +32,8 @@ export interface Imported {
   readonly skippedLines: readonly number[];
 }
 
+/** The limit on writes in flight starts here, and grows up to `concurrency` while writes are answered quickly. */
+const CONCURRENCY_MIN = 32;
 const SKIPS_PRINTED_MAX = 10;
 const SKIPS_LISTED_MAX = 100_000;
 /** Bounds the memory for detecting repeated keys. Enough for a million keys of 16 characters. */
@@ -50,6 +53,7 @@ export class Importer {
     skippedLines: [] as number[],
   };
   #keyBytes = 0;
+  #concurrency: number;
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
@@ -58,7 +62,9 @@ export class Importer {
     private readonly store: Store,
     private readonly options: ImporterOptions,
     private readonly warnings: Warnings,
-  ) {}
+  ) {
+    this.#concurrency = Math.min(CONCURRENCY_MIN, options.concurrency);
+  }
 
   get imported(): number {
     return this.#counts.imported;
@@ -103,7 +109,7 @@ export class Importer {
   async #start(number: number, pair: Pair): Promise<void> {
     const { key } = pair;
     await this.#inFlight.get(key);
-    while (this.#inFlight.size >= this.options.concurrency) await new Promise<void>((wake) => (this.#wake = wake));
+    while (this.#inFlight.size >= this.#concurrency) await new Promise<void>((wake) => (this.#wake = wake));
     if (this.#failure !== undefined) return;
     const ttlMs = pair.expiresAtMs === undefined ? pair.ttlMs : Math.ceil(pair.expiresAtMs - Date.now());
     if (ttlMs !== undefined && ttlMs <= 0) {
@@ -120,7 +126,10 @@ export class Importer {
 
   async #write(number: number, pair: Pair, ttlMs: number | undefined): Promise<void> {
     try {
+      const [limit, startedMs] = [this.#concurrency, performance.now()];
       await this.store(pair, ttlMs);
+      const bounds = { min: CONCURRENCY_MIN, max: this.options.concurrency };
+      this.#concurrency = nextBatchSize(limit, performance.now() - startedMs, bounds);
       this.#countWrite(number, pair.key);
     } catch (error) {
       if (error instanceof FulcrumError) {

@@ -7,6 +7,7 @@ import { refuse } from './settings.js';
 import type { Waiter } from './calls.js';
 import type { Dispatch } from './dispatch.js';
 import type { GetResult, MutateResult } from '../results.js';
+import type { SlowTransfers } from './slow-transfers.js';
 import { checkTtl } from './writes.js';
 import { FulcrumError } from '../../core/errors.js';
 import { entryWrite, type EntryWrite, type PutEntry } from './put-entry.js';
@@ -26,6 +27,8 @@ type StartEntry<R> = (index: number, waiter: Waiter<R>) => void;
 interface BatchDeadline {
   readonly deadlineMs: number;
   readonly now: () => number;
+  /** Adapts the deadline and the concurrency to a slow link. Undefined if the deadline is fixed. */
+  readonly transfers?: SlowTransfers | undefined;
 }
 
 const NO_DEADLINE: BatchDeadline = { deadlineMs: Infinity, now: () => 0 };
@@ -37,15 +40,18 @@ const NO_DEADLINE: BatchDeadline = { deadlineMs: Infinity, now: () => 0 };
 export function runBatch<R>(
   keys: readonly string[],
   start: StartEntry<R>,
-  { deadlineMs, now }: BatchDeadline = NO_DEADLINE,
+  { deadlineMs, now, transfers }: BatchDeadline = NO_DEADLINE,
 ): Promise<Entry<R>[]> {
   const entries = new Array<Entry<R>>(keys.length);
   const estimator = new BacklogEstimator();
   let [started, ended, isFilling, isSequel] = [0, 0, false, false];
+  let limit = ENTRIES_IN_FLIGHT;
+  const leftMs = (): number => (transfers?.extended(deadlineMs) ?? deadlineMs) - now();
   return new Promise((resolve) => {
     const startNext = (index: number): void => {
       const key = keys[index]!;
       const startedMs = now();
+      const limitAtStart = limit;
       const concurrency = started - ended;
       // Once part of the batch has been sent, the remaining entries wait for an open circuit breaker instead of failing
       // fast.
@@ -53,6 +59,8 @@ export function runBatch<R>(
       const end = (entry: Entry<R>): void => {
         // An entry that is refused while it is being started says nothing about the cluster's speed.
         if (!isFilling) estimator.record(now() - startedMs, Math.max(concurrency, started - ended));
+        if (entry.ok && transfers !== undefined)
+          limit = transfers.nextSize(limitAtStart, startedMs, now(), ENTRIES_IN_FLIGHT);
         entries[index] = entry;
         ended += 1;
         fill();
@@ -60,14 +68,14 @@ export function runBatch<R>(
       const reject = (error: FulcrumError): void => end({ key, ok: false, result: undefined, error });
       const answer = (result: R): void => end({ key, ok: true, result, error: undefined });
       try {
-        start(index, { resolve: answer, reject, isSequel });
+        start(index, { resolve: answer, reject, isSequel, isExtendable: transfers !== undefined });
       } catch (error) {
         if (!(error instanceof FulcrumError)) throw error;
         reject(error);
       }
     };
     const mayStart = (inFlight: number, queued: number): boolean =>
-      queued > 0 && inFlight < ENTRIES_IN_FLIGHT && estimator.maySend(deadlineMs - now(), inFlight, queued);
+      queued > 0 && inFlight < limit && estimator.maySend(leftMs(), inFlight, queued);
     /** Starts as many entries as allowed. Guards against recursion, because entries can fail synchronously. */
     const fill = (): void => {
       if (isFilling) return;
@@ -137,5 +145,6 @@ export function isList(value: unknown): boolean {
 /** Validates the shared options and returns the deadline. Invalid options fail the whole batch. */
 function checked(dispatch: Dispatch, options: CallOptions): BatchDeadline {
   dispatch.level(options);
-  return { deadlineMs: dispatch.deadline(options), now: () => dispatch.now() };
+  const transfers = dispatch.hasDefaultTimeout(options) ? dispatch.transfers : undefined;
+  return { deadlineMs: dispatch.deadline(options), now: () => dispatch.now(), transfers };
 }

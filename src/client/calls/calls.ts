@@ -32,6 +32,8 @@ export interface Waiter<R> {
   reject(error: FulcrumError): void;
   /** True if the call belongs to a batch that has already started. */
   readonly isSequel?: boolean;
+  /** True if a slow transfer may extend the call's deadline. */
+  readonly isExtendable?: boolean;
 }
 
 /** The parameters of a read, excluding the key. */

@@ -11,6 +11,7 @@ import type { CallOptions, GetOptions, MutateOptions, PutOptions } from './optio
 import type { Call, AttemptChannel } from '../call.js';
 import { GetCall, MutateCall, type Waiter } from './calls.js';
 import type { Engine } from './engine.js';
+import type { SlowTransfers } from './slow-transfers.js';
 import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkVersion, ttlOf, writeOf, type WriteConditions, type Write } from './writes.js';
@@ -43,7 +44,7 @@ export class Dispatch {
   cache: WriteWatcher | undefined;
 
   constructor(
-    private readonly settings: Pick<Settings, 'level' | 'timeoutMs'>,
+    private readonly settings: Pick<Settings, 'level' | 'timeoutMs' | 'hasDefaultTimeout'>,
     private readonly engine: Engine,
     private readonly codec: ValueCodec,
     readonly warn: Warn = () => undefined,
@@ -121,14 +122,23 @@ export class Dispatch {
     return this.engine.exactNow() + allowedMs;
   }
 
+  /** Whether neither the call nor the client sets a timeout. */
+  hasDefaultTimeout({ timeoutMs }: CallOptions): boolean {
+    return timeoutMs === undefined && this.settings.hasDefaultTimeout;
+  }
+
+  get transfers(): SlowTransfers {
+    return this.engine.transfers;
+  }
+
   /** Returns the current time on the monotonic clock that call deadlines use. */
   now(): number {
     return this.engine.now();
   }
 
-  #start(call: Call, { isSequel = false }: Waiter<never>, signal: AbortSignal | undefined): void {
+  #start(call: Call, { isSequel = false, isExtendable }: Waiter<never>, signal: AbortSignal | undefined): void {
     call.isSequel = isSequel;
-    this.engine.start(call, signal);
+    this.engine.start(call, signal, isExtendable);
   }
 
   /** Encodes a value for storage. Throws INVALID_ARGUMENT if the value is unsupported or too large. */

@@ -1,5 +1,6 @@
 /** Executes calls: routes and sends attempts, retries, hedges, and settles each call exactly once. */
 import type { Micros } from '../../core/register/ballot.js';
+import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { scanUnsupported } from '../../core/refusals.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
@@ -30,6 +31,7 @@ import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } fr
 import { noteRefusal, Retries, type FailureReason } from './retries.js';
 import { Straggler, Stragglers, notePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
 import { CachedClock } from './cached-clock.js';
+import { SlowTransfers } from './slow-transfers.js';
 
 export interface EngineOptions extends NodesSettings, AdmissionOptions, ObserverOptions {
   readonly attemptTimeoutMs: number;
@@ -43,6 +45,7 @@ export type EngineDeps = Omit<NodeChannelDeps, 'sink' | 'events' | 'breaker' | '
 export class Engine implements AttemptSink, AdmissionHandler {
   readonly nodes: NodePool;
   readonly events: Events;
+  readonly transfers: SlowTransfers;
   /** The number of writes that were sent and have ended, successfully or not. */
   writesEnded = 0;
   readonly #attemptTimeoutMs: number;
@@ -63,6 +66,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   constructor(options: EngineOptions, parts: EngineDeps) {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
+    this.transfers = new SlowTransfers(options.attemptTimeoutMs);
     this.events = new Events(parts.clock);
     this.#clock = new CachedClock(parts.clock);
     this.#observers = new Observers(options, parts.clock, () => this.nodes.clusterName);
@@ -91,8 +95,13 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#time.follow(time, this.now());
   }
 
-  start(call: Call, signal?: AbortSignal): void {
+  /** @param isExtendable - whether the call is a bulk call with the default timeout, which a slow transfer extends */
+  start(call: Call, signal?: AbortSignal, isExtendable = false): void {
     const now = this.now();
+    if (isExtendable) {
+      call.deadlineMs = this.transfers.extended(call.deadlineMs);
+      call.deadlineMaxMs = now + OPERATION_LIFETIME_MS;
+    }
     this.#observers.started(call, now);
     if (signal !== undefined) {
       if (signal.aborted) return this.rejectUnsent(call, failures.aborted(call, signal.reason));
@@ -148,6 +157,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   replied(attempt: Attempt, reply: Reply): void {
     const { call } = attempt;
     const wasOut = this.#report(attempt, classifyReply(reply));
+    this.transfers.replied(attempt, reply, this.now());
     if (call.phase === 'ended') return;
     if (reply.kind === 'error') return this.#refused(attempt, reply, wasOut);
     this.#time.follow(call.timeIn(reply), this.now());
@@ -265,6 +275,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   /** Handles a call's timer, which fires for an attempt timeout, the call's deadline, or a hedge. */
   #overdue(call: Call): void {
     const now = this.now();
+    if (this.transfers.keepWaiting(call, now)) return this.#deadlines.schedule(call, now + PIPE_BEAT_MS);
     let late = call.last!;
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
       // An attempt that is still queued cannot time out.

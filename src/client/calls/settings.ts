@@ -53,6 +53,8 @@ export interface Settings extends EngineOptions {
   readonly name: string;
   readonly level: Level | undefined;
   readonly timeoutMs: number;
+  /** True if the application did not set `timeoutMs` on the client. */
+  readonly hasDefaultTimeout: boolean;
   readonly cursorSecret: string | undefined;
   readonly nearCache: CacheSettings | undefined;
 }
@@ -74,6 +76,7 @@ export function settingsOf(options: ClientOptions, given: readonly SeedNode[]): 
     cursorSecret: options.cursorSecret === undefined ? undefined : checkSecret(options.cursorSecret),
     level: options.level === undefined ? undefined : checkLevel(options.level),
     timeoutMs: checkTimeout('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS),
+    hasDefaultTimeout: options.timeoutMs === undefined,
     ...resilienceOf(options),
     ...observerOptionsOf(options),
     ...boundsOf(options),

@@ -115,12 +115,12 @@ class PageReader {
   /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
   async #values(candidates: readonly Candidate[]): Promise<SizedResult[]> {
     const { engine, codec } = this.parts;
-    const { level, deadlineMs, signal } = this.plan;
+    const { level, deadlineMs, isExtendable, signal } = this.plan;
     const keys = candidates.map(({ key }) => key);
     const codecs = keys.map(() => new RecordingCodec(codec));
     const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
     const entries = await runBatch<GetResult>(keys, (index, waiter) => {
-      engine.start(new GetCall(keys[index]!, deadlineMs, read, codecs[index]!, waiter), signal);
+      engine.start(new GetCall(keys[index]!, deadlineMs, read, codecs[index]!, waiter), signal, isExtendable);
     });
     return entries.map((entry, index) => {
       if (!entry.ok) throw entry.error;

@@ -9,6 +9,8 @@ export interface PageBounds {
   readonly anchor: string;
   /** The deadline, on the monotonic clock. */
   readonly deadlineMs: number;
+  /** True if a slow transfer may extend the deadline. */
+  readonly isExtendable?: boolean;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -16,12 +18,12 @@ export interface PageBounds {
 export function requestPage(
   engine: Engine,
   query: ScanQuery,
-  { anchor, deadlineMs, signal }: PageBounds,
+  { anchor, deadlineMs, isExtendable, signal }: PageBounds,
 ): Promise<PageReply | undefined> {
   if (!engine.nodes.coordinatesScans) return Promise.resolve(undefined);
   return new Promise((resolve, fail) => {
     const reject = (error: FulcrumError): void =>
       error.code === 'CONDITION_FAILED' ? resolve(undefined) : fail(error);
-    engine.start(new ScanCall(anchor, deadlineMs, query, { resolve, reject }), signal);
+    engine.start(new ScanCall(anchor, deadlineMs, query, { resolve, reject }), signal, isExtendable);
   });
 }

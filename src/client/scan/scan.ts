@@ -35,6 +35,7 @@ const SOFT_DEADLINE_SHARE = 0.5;
 /** The timeout and abort signal of each page. */
 interface Bounds {
   readonly timeoutMs: number;
+  readonly isExtendable: boolean;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -88,7 +89,10 @@ export class Scanner {
     bounds: Bounds,
   ): AsyncGenerator<readonly ScanItem[], void, undefined> {
     let [rest, left, size] = [range, limit, SCAN_FIRST_ITEMS];
+    const { engine } = this.parts;
+    let requestedMs = 0;
     const read = (): Promise<ReadPage> => {
+      requestedMs = engine.exactNow();
       const plan = { range: rest, anchor: range.from, level, items: Math.min(left, size), enough: 1, skip: 0 };
       return this.#read(plan, bounds);
     };
@@ -103,11 +107,12 @@ export class Scanner {
       const { position } = page;
       const isFirst = rest === range;
       left -= page.count;
-      size = Math.min(size * SCAN_GROWTH, PAGE_ITEMS_MAX);
+      const sizeMax = Math.min(size * SCAN_GROWTH, PAGE_ITEMS_MAX);
+      size = engine.transfers.nextSize(page.count || size, requestedMs, engine.now(), sizeMax);
       const hasMore = position !== undefined && left > 0;
       if (hasMore) rest = restAfter(range, position);
       // The first page starts no prefetch, because many scans only want their first items.
-      next = hasMore && prefetches && !isFirst ? new Prefetch(this.parts.engine, read()) : undefined;
+      next = hasMore && prefetches && !isFirst ? new Prefetch(engine, read()) : undefined;
       // Let the request leave before the caller's loop occupies the event loop.
       if (next !== undefined) await new Promise<void>((resolve) => this.parts.clock.defer(resolve));
       yield page.decode();
@@ -115,11 +120,25 @@ export class Scanner {
     }
   }
 
-  #read(plan: Omit<PagePlan, 'deadlineMs' | 'hurryMs' | 'signal'>, { timeoutMs, signal }: Bounds): Promise<ReadPage> {
+  #read(
+    plan: Omit<PagePlan, 'deadlineMs' | 'hurryMs' | 'signal'>,
+    { timeoutMs, isExtendable, signal }: Bounds,
+  ): Promise<ReadPage> {
     const nowMs = this.parts.engine.exactNow();
     const [deadlineMs, hurryMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
     const { range, anchor, level, items, enough, skip } = plan;
-    return readPage(this.parts, { range, anchor, level, items, enough, skip, deadlineMs, hurryMs, signal });
+    return readPage(this.parts, {
+      range,
+      anchor,
+      level,
+      items,
+      enough,
+      skip,
+      deadlineMs,
+      hurryMs,
+      isExtendable,
+      signal,
+    });
   }
 
   #cursors(): Cursors {
@@ -132,6 +151,7 @@ export class Scanner {
 
   #bounds(options: CallOptions): Bounds {
     const { timeoutMs = this.settings.timeoutMs } = options;
-    return { timeoutMs: checkTimeout('timeoutMs', timeoutMs), signal: signalOf(options) };
+    const isExtendable = options.timeoutMs === undefined && this.settings.hasDefaultTimeout;
+    return { timeoutMs: checkTimeout('timeoutMs', timeoutMs), isExtendable, signal: signalOf(options) };
   }
 }

@@ -20,7 +20,7 @@ import type { WatchedChange } from './watch-options.js';
 
 /** Backpressure: the streams are paused while more than this many changed keys await delivery. */
 const WAITING_MAX = 10_000;
-/** The number of values read concurrently. */
+/** The number of values read concurrently, unless the link is slow. */
 const READ_CONCURRENCY = 100;
 /** The initial delay before re-reading a change that a majority does not have yet. It doubles with each retry. */
 const REREAD_MIN_MS = 10;
@@ -98,6 +98,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   #positions: ChangeLogPositions | undefined;
   #failure: Error | undefined;
   #isPaused = false;
+  #batchSize = READ_CONCURRENCY;
   #wake: () => void = () => undefined;
   #settle!: PromiseEnds;
   #settleCaughtUp!: PromiseEnds;
@@ -249,21 +250,31 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     const waiting = [...this.#waiting];
     this.#waiting = new Map();
     if (this.#isPaused) this.#resume();
-    for (let at = 0; at < waiting.length; at += READ_CONCURRENCY) {
+    for (let at = 0; at < waiting.length;) {
       this.#end.signal.throwIfAborted();
-      const part = waiting.slice(at, at + READ_CONCURRENCY);
-      const looks = await Promise.all(
+      const part = waiting.slice(at, at + this.#batchSize);
+      at += part.length;
+      const looks = await this.#awaitBatch(
         part.map(([key, one]) => this.#deduplicator.look(key, one.accepted, one.looks >= REREADS_MAX)),
       );
       part.forEach(([key, one], index) => this.#scheduleReread(key, one, looks[index]!));
       const changed = looks.flatMap((look) => (look.kind === 'changed' ? [look.result] : []));
-      const isLast = at + READ_CONCURRENCY >= waiting.length;
+      const isLast = at >= waiting.length;
       for (const [index, result] of changed.entries()) {
         if (isLast && index === changed.length - 1) this.#advanceCursor(places);
         yield this.#changeOf(result, false);
       }
     }
     this.#advanceCursor(places);
+  }
+
+  /** Waits for reads that have just started, and sizes the next batch by how long they take. */
+  async #awaitBatch(reads: readonly Promise<ReadOutcome>[]): Promise<ReadOutcome[]> {
+    const { engine } = this.#deps;
+    const startedMs = engine.now();
+    const outcomes = await Promise.all(reads);
+    this.#batchSize = engine.transfers.nextSize(reads.length, startedMs, engine.now(), READ_CONCURRENCY);
+    return outcomes;
   }
 
   #resume(): void {
@@ -298,9 +309,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   /** Delivers the next page of the snapshot. */
   async *#listed(snapshot: Snapshot): AsyncGenerator<WatchedChange<T>, void, undefined> {
     const keys = await this.#keysOf(snapshot);
-    for (let at = 0; at < keys.length; at += READ_CONCURRENCY) {
-      const part = keys.slice(at, at + READ_CONCURRENCY);
-      const looks = await Promise.all(part.map((key) => this.#deduplicator.look(key, NO_BALLOT)));
+    for (let at = 0; at < keys.length;) {
+      const part = keys.slice(at, at + this.#batchSize);
+      at += part.length;
+      const looks = await this.#awaitBatch(part.map((key) => this.#deduplicator.look(key, NO_BALLOT)));
       const unanswered = looks.findIndex(({ kind }) => kind === 'failed');
       // Deliver every successful read even if another failed, because the deduplicator would drop it on a retry.
       for (const [index, look] of looks.entries()) {
