@@ -84,10 +84,12 @@ export async function etcd({ keys, report }: StepContext): Promise<void> {
 export async function gets(context: StepContext): Promise<void> {
   const { data, scratch, baseline, report } = context;
   await using cluster = await startCluster({ folder: copyCluster(data, join(scratch, 'own')) });
-  let rate = NaN;
+  const reportEach = (name: string, values: readonly number[], target?: Pick<Figure, 'atLeast'>): void =>
+    values.forEach((value, at) => report({ name: at === 0 ? name : `${name}, after warm-up`, value, ...target }));
+  let rates: readonly number[] = [];
   await withPeakMemory(cluster, report, async () => {
-    rate = await uncachedRate(cluster, context);
-    report({ name: 'uncached gets per second', value: rate });
+    rates = await uncachedRates(cluster, context);
+    reportEach('uncached gets per second', rates);
   });
   if (baseline === undefined) return;
   await cluster.stop();
@@ -99,17 +101,25 @@ export async function gets(context: StepContext): Promise<void> {
   );
   for (const store of await Promise.all(converted)) await store.close();
   await using other = await library.startCluster({ folder });
-  const otherRate = await uncachedRate(other, context);
-  report({ name: 'uncached gets per second, baseline', value: otherRate });
-  report({ name: 'uncached gets, relative to the baseline', value: rate / otherRate, atLeast: 3 });
+  const otherRates = await uncachedRates(other, context);
+  const ratios = rates.map((rate, at) => rate / otherRates[at]!);
+  reportEach('uncached gets per second, baseline', otherRates);
+  reportEach('uncached gets, relative to the baseline', ratios, { atLeast: 3 });
 }
 
-async function uncachedRate(cluster: LocalCluster, { keys, seconds }: StepContext): Promise<number> {
+/** Returns the rates in the first and the third interval. The first includes JIT compilation and LevelDB's compactions. */
+async function uncachedRates(cluster: LocalCluster, { keys, seconds }: StepContext): Promise<number[]> {
   await awaitTrees(cluster);
   const client = await cluster.connect();
-  const beganMs = performance.now();
-  const count = await forEachIndex(keys, (index) => checkedGet(client, (index * STRIDE) % keys, BULK), seconds * 1_000);
-  return (count * 1_000) / (performance.now() - beganMs);
+  let index = 0;
+  const get = (): Promise<unknown> => checkedGet(client, (index = (index + STRIDE) % keys), BULK);
+  const interval = async (): Promise<number> => {
+    const beganMs = performance.now();
+    return ((await forEachIndex(keys, get, seconds * 1_000)) * 1_000) / (performance.now() - beganMs);
+  };
+  const first = await interval();
+  await interval();
+  return [first, await interval()];
 }
 
 /** Uses a single node and small values, because the background work depends on the number of keys. */
