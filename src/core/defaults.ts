@@ -133,8 +133,8 @@ export const URGENT_TRANSFER_SHARE_MIN = 0.25;
 /** From this request rate (replica traffic included), a node postpones bulk copies while a restarted node warms up. */
 export const TRANSFER_BUSY_CALLS_PER_SECOND = 250;
 /** Limits of one page of a range stream. A single larger record is sent alone. */
-export const STREAM_PAGE_KEYS_MAX = 512;
-export const STREAM_PAGE_BYTES_MAX = 768 * 1024;
+export const STREAM_PAGE_KEYS_MAX = 2_048;
+export const STREAM_PAGE_BYTES_MAX = 2 * 1024 * 1024;
 
 /** The default and maximum number of items in a scan page. */
 export const PAGE_ITEMS = 50;

@@ -20,7 +20,8 @@ const RECORD_OVERHEAD_BYTES = 128;
 
 /** Estimates a record's size on the wire. */
 export function transferBytes(key: string, { state }: TransferredRecord): number {
-  return key.length + (state?.size ?? 0) + RECORD_OVERHEAD_BYTES;
+  // A UTF-16 code unit takes up to three bytes in UTF-8.
+  return 3 * key.length + (state?.size ?? 0) + RECORD_OVERHEAD_BYTES;
 }
 
 /**

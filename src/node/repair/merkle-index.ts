@@ -30,7 +30,8 @@ interface MerkleIndexDeps extends LeafIndexDeps {
 }
 
 /** Records per page of a scan. Client requests are served between pages. */
-const SCAN_PAGE = 512;
+const SCAN_PAGE = 2_048;
+const CLEANUP_PAGE = 512;
 const AHEAD_PAGE = 10_000;
 /** Cleanup after a rebalance is not urgent, so it pauses for this multiple of the time that each page took. */
 const CLEANUP_PAUSE_FACTOR = 9;
@@ -267,7 +268,7 @@ export class MerkleIndex {
     const { store, context } = this.#deps;
     if (!this.#hasForeign || this.#stopped) return;
     const beganMs = context.clock.monotonicMs();
-    store.scan(after, SCAN_PAGE, (error, { entries, more }) => {
+    store.scan(after, CLEANUP_PAGE, (error, { entries, more }) => {
       if (this.#stopped || error !== null) return;
       const foreign = entries.filter(({ key }) => this.#isForeign(key));
       const drop = ({ key }: { readonly key: string }, done: () => void): void =>
