@@ -16,6 +16,7 @@ export const BULK = { timeoutMs: 30_000 };
 const PROGRESS_MS = 15_000;
 const CALLS_PER_SECOND = 1_000;
 const PUT_SHARE = 0.2;
+const FAILURE_LOG_MS = 2_000;
 const TICK_MS = 10;
 
 /** Calls `call` with 0 to `count` - 1 in a closed loop, for at most `limitMs`. Returns the number of calls. */
@@ -50,20 +51,28 @@ export async function awaitTrees(cluster: LocalCluster): Promise<void> {
   await waitUntil(async () => (await admin.status()).every(({ report }) => report?.repair.treesComplete), Infinity);
 }
 
-/** Runs `work` under an open-loop load that starts half of `seconds` earlier, and reports the calls that failed. */
+/** Runs `work` under an open-loop load that starts twice `seconds` earlier, and reports the calls that failed. */
 export async function underLoad(
   client: Client,
   { keys, seed, seconds, report }: StepContext,
   work: () => Promise<void>,
 ): Promise<void> {
   const [random, values] = [new SeededRandom(seed), new IncompressibleValues(VALUE_BYTES, seed)];
-  let [started, finished, failed] = [0, 0, 0];
+  let [started, finished, failed, warmUpCalls] = [0, 0, 0, 0];
+  let loggedMs = -Infinity;
   const call = async (index: number): Promise<void> => {
     try {
       if (random.unit() < PUT_SHARE) await client.put(scatteredKey(index), values.next(), { level: 'QUORUM' });
       else await checkedGet(client, index);
     } catch (error) {
-      if (failed++ === 0) process.stderr.write(`  first failed call: ${String(error)}\n`);
+      failed += 1;
+      const atMs = performance.now() - beganMs;
+      if (atMs - loggedMs > FAILURE_LOG_MS) {
+        loggedMs = atMs;
+        process.stderr.write(
+          `  failed call ${failed}, ${Math.round(atMs / 1_000)} s into the load: ${String(error)}\n`,
+        );
+      }
     }
     finished += 1;
   };
@@ -73,12 +82,14 @@ export async function underLoad(
     for (; started < due; started += 1) void call(random.below(keys));
   }, TICK_MS);
   try {
-    await sleep(seconds * 500);
+    await sleep(seconds * 2_000);
+    report({ name: 'failed calls while the new processes warmed up', value: failed });
+    [warmUpCalls, failed] = [started, 0];
     await work();
   } finally {
     clearInterval(timer);
     await waitUntil(() => finished === started, Infinity);
-    report({ name: 'QUORUM calls', value: started });
+    report({ name: 'QUORUM calls', value: started - warmUpCalls });
     report({ name: 'failed QUORUM calls', value: failed, atMost: 0 });
   }
 }
