@@ -76,20 +76,20 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D17',
     title: 'a node that loses a commit before reporting its WAL position recovers the write from its peers',
     text: `
-      z: put x 0 at ALL via n3              => ok linearizable
+      z: put x 0 at ALL via n1              => ok linearizable
       run 200ms
-      copy-disk n3
-      cut accept:n3>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
-      cut heartbeat:n3>n1 heartbeat:n3>n2
-      a: put x 1 via n3                     => ok linearizable # n1 has the write but not n3's new WAL position
-      crash n3
-      old-disk n3 unnoticed
+      copy-disk n1
+      cut accept:n1>n2 repair:n3>n2 repair:n1>n2 repair:n2>n3 repair:n2>n1
+      cut heartbeat:n1>n3 heartbeat:n1>n2
+      a: put x 1 via n1                     => ok linearizable # n3 has the write but not n1's new WAL position
+      crash n1
+      old-disk n1 unnoticed
       mend
-      cut repair:n1>n2 repair:n2>n1
-      start n3
+      cut repair:n3>n2 repair:n2>n3
+      start n1
       run 1s
       members                               => n1 voting, n2 voting, n3 voting
-      crash n1
+      crash n3
       r: get x via n2                       => 1 linearizable
     `,
   },

@@ -162,18 +162,18 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     name: 'incarnation',
     title: 'a restarted node does not reuse its old ballot to skip the Paxos prepare phase',
     text: `
-      z: put x 0 at ALL via n3              => ok linearizable
-      y: put x 0 at ALL via n3              => ok linearizable
-      stuck-disk n3
-      hold accept:n3>n2 accept:n3>n1
-      a: put x 1 via n3                     => waiting        # installed at n3, not synced
-      crash n3
-      working-disk n3
-      cut n3>n2 n2>n3
-      start n3
+      z: put x 0 at ALL via n1              => ok linearizable
+      y: put x 0 at ALL via n1              => ok linearizable
+      stuck-disk n1
+      hold accept:n1>n2 accept:n1>n3
+      a: put x 1 via n1                     => waiting        # installed at n1, not synced
+      crash n1
+      working-disk n1
+      cut n1>n2 n2>n1
+      start n1
       run 1s
-      b: put x 2 via n3                     => waiting        # prepared; the accept is in flight
-      mend accept:n3>n2                                      # n2 has not seen n3's restart yet
+      b: put x 2 via n1                     => waiting        # prepared; the accept is in flight
+      mend accept:n1>n2                                      # n2 has not seen n1's restart yet
       run 20ms
       mend
       run 100ms
