@@ -1,5 +1,4 @@
 import test from 'ava';
-import { versionOf } from '../../../src/core/register/version.js';
 import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
@@ -77,8 +76,8 @@ test('a last-writer-wins write that falls back to consensus reports a ballot new
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });
-  cluster.network.passes = ({ from, frame }) => from !== 'n3' || frame.kind === 'prepare' || frame.kind === 'heartbeat';
-  cluster.put('n3', key, 'never', { timeoutMs: 60, expect: versionOf(operation.id, 7) });
+  cluster.network.passes = ({ frame }) => frame.kind === 'prepare' || frame.kind === 'heartbeat';
+  cluster.put('n3', key, 'never', { timeoutMs: 60, expect: 'absent' });
   cluster.timeline.advance(100);
   cluster.network.passes = () => true;
   const { accepted, version } = cluster.mutated(cluster.mutate('n1', key, operation, { level: 'QUORUM' }));
