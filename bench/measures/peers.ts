@@ -58,7 +58,7 @@ const TARGETS = [
   target('put-quorum', 'Redis', 0.4),
   target('put-new', 'etcd', 2),
   target('put-16k', 'etcd', 1.2),
-  target('put-op-id', 'etcd', 3),
+  target('put-op-id', 'etcd', 1.3),
   target('get-quorum', 'etcd', 3.9),
   target('get-one', 'Redis', 1),
   target('page', 'etcd', 1),

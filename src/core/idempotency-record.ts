@@ -32,9 +32,22 @@ export interface IdempotencyRecord {
   readonly fingerprint: number;
   /** The operation id that every attempt with this idempotency key uses. */
   readonly operation: Ballot;
-  /** True once a second process has registered to run the operation, after which `operation` must not change. */
+  /** True if unlisted attempts may run the operation, as those of releases before 0.3.0 do. `operation` is then final. */
   readonly shared: boolean;
+  /** The attempts that may have applied `operation`, or may still apply it. Default: the record's creator. */
+  readonly attempts?: readonly string[] | undefined;
   readonly outcome: RecordedOutcome | null;
+}
+
+/** The id of the attempt that created a record. */
+export const CREATOR_ATTEMPT = '';
+
+/** Returns the record's listed attempts, except `attempt`. */
+export function otherAttempts(
+  { attempts = [CREATOR_ATTEMPT] }: IdempotencyRecord,
+  attempt: string | undefined,
+): string[] {
+  return attempts.filter((id) => id !== attempt);
 }
 
 export function idempotencyRecordKey(name: string): string {
@@ -88,12 +101,14 @@ export function parseIdempotencyRecord(text: string): IdempotencyRecord | undefi
     return undefined;
   }
   if (typeof claim !== 'object' || claim === null) return undefined;
-  const { key, fingerprint, operation, shared, outcome } = claim;
+  const { key, fingerprint, operation, shared, outcome, attempts } = claim;
   if (typeof key !== 'string' || typeof fingerprint !== 'number' || typeof shared !== 'boolean') return undefined;
   if (typeof operation !== 'object' || (operation as Ballot | null) === null || !isWellFormed(operation))
     return undefined;
   if (outcome === undefined || (outcome !== null && !isOutcome(outcome))) return undefined;
-  return { key, fingerprint, operation, shared, outcome };
+  if (attempts === undefined) return { key, fingerprint, operation, shared, outcome };
+  const isList = Array.isArray(attempts) && attempts.every((id) => typeof id === 'string');
+  return isList ? { key, fingerprint, operation, shared, outcome, attempts } : undefined;
 }
 
 function isOutcome(outcome: Partial<RecordedOutcome>): boolean {

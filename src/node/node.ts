@@ -26,7 +26,7 @@ import { refusedChange } from './repair/policy-change.js';
 import { BackgroundTasks } from './repair/background-tasks.js';
 import { Coordinator } from './requests/coordinator.js';
 import { LocalReadFastPath } from './requests/local-read-fast-path.js';
-import { IdempotentWrite } from './requests/idempotent-write.js';
+import { IdempotentWriteQueue } from './requests/idempotent-write-queue.js';
 import { ForwardCall } from './requests/forward-call.js';
 import { listLocalConflicts, listLocalKeys } from './requests/local-listing.js';
 import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
@@ -57,6 +57,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #ring: Ring;
   readonly #membership: MembershipComponents;
   readonly #coordinator: Coordinator;
+  readonly #idempotentWrites: IdempotentWriteQueue;
   readonly #localReads: LocalReadFastPath;
   readonly #scans: ScanService;
   readonly #context: CoordinatorContext;
@@ -114,6 +115,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       onSeats: () => options.onLayout?.(),
     });
     this.#coordinator = new Coordinator(this.#context, this.#background.policy, this.#background);
+    this.#idempotentWrites = new IdempotentWriteQueue(this.#context, this.#executeInternal);
     this.#localReads = new LocalReadFastPath(this, this.#context, this.#background.policy, this.#admission);
     this.#scans = new ScanService({
       store,
@@ -338,13 +340,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     else if (request.kind === 'get') this.#coordinator.get(pending as PendingRequest<GetRequest>);
     else if (request.name === null || origin === 'self')
       this.#coordinator.mutate(pending as PendingRequest<MutateRequest>);
-    else
-      new IdempotentWrite(
-        this.#context,
-        this.#executeInternal,
-        pending as PendingRequest<MutateRequest>,
-        request.name,
-      ).start();
+    else this.#idempotentWrites.run(pending as PendingRequest<MutateRequest>, request.name);
   }
 
   #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: Source, done: (reply: Reply) => void): void {

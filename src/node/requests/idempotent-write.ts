@@ -2,51 +2,98 @@
  * Executes a write at most once per idempotency key (docs/protocol.md rule 20). It stores a record that maps the
  * idempotency key to an operation ID, runs the write under that ID, and saves the outcome in the record.
  */
-import { NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import { exponentialBackoffMs } from '../../core/backoff.js';
+import { CLOCK_BOUND_MS } from '../../core/defaults.js';
+import { NO_BALLOT } from '../../core/register/ballot.js';
 import {
-  idempotencyRecordKey,
-  idempotencyRecordPut,
-  parseIdempotencyRecord,
+  CREATOR_ATTEMPT,
+  otherAttempts,
   type IdempotencyRecord,
   type RecordedOutcome,
 } from '../../core/idempotency-record.js';
 import { outcomeToRecord, refusalAsUnknown } from '../../core/idempotency-outcome.js';
 import { majority } from '../../core/level.js';
-import { isLookUp, makeOperation, type Expectation } from '../../core/register/operation.js';
+import { isLookUp } from '../../core/register/operation.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/request.js';
 import type { Kv } from '../../ports/kv.js';
-import { NO_VERSION, type Version } from '../../core/register/version.js';
+import { NO_VERSION } from '../../core/register/version.js';
+import { IdempotencyRegister, isConflict } from './idempotency-register.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
-import { serverMicros, type CoordinatorContext } from './coordinator-context.js';
+import { serverMicros, type CoordinatorContext, type Ticking } from './coordinator-context.js';
 
-export class IdempotentWrite {
+/** How long after an operation's time its attempt is presumed to be in flight. */
+const IN_FLIGHT_MS = 1_000;
+/** How long an attempt that cannot run the operation waits for the other attempts to report. */
+const REPORT_WAIT_MS = 2_000;
+/** The least time allowed for storing an attempt's result, even past the request's deadline. */
+const REPORT_TIMEOUT_MS = 1_000;
+const POLL_MIN_MS = 4;
+const POLL_MAX_MS = 100;
+/** A record that would list more attempts is marked as shared instead, which bounds its size. */
+const ATTEMPTS_MAX = 16;
+
+export class IdempotentWrite implements Ticking {
   readonly #context: CoordinatorContext;
   /** Executes an internal request, forwarding it if necessary. */
   readonly #run: Kv['execute'];
   readonly #pending: PendingRequest<MutateRequest>;
   readonly #name: string;
-  readonly #claimKey: string;
-  /** Whether this call created the idempotency record and has seen no other attempt with the same idempotency key. */
-  #creator = false;
-  #claimVersion: Version | undefined;
+  readonly #register: IdempotencyRegister;
+  readonly #onEnd: (name: string, stored: IdempotencyRecord | undefined) => void;
+  /** This attempt's id in the record. */
+  #attempt: string | undefined;
+  /** Whether no other attempt could have applied the write when this one last registered. */
+  #isAlone = true;
+  /** The key's `windowFloor` in the last TOO_OLD reply, and when that reply arrived. */
+  #floor = 0;
+  #tooOldAtMs = 0;
+  #polls = 0;
+  /** The reply to send if the deadline passes while this attempt is queued or is storing its result. */
+  #replyAtDeadline: Reply | undefined;
 
+  /** `onEnd` receives the stored record, if it is known. */
   constructor(
     context: CoordinatorContext,
     execute: Kv['execute'],
     pending: PendingRequest<MutateRequest>,
     name: string,
+    onEnd: (name: string, stored: IdempotencyRecord | undefined) => void,
   ) {
     this.#context = context;
     this.#run = execute;
     this.#pending = pending;
     this.#name = name;
-    this.#claimKey = idempotencyRecordKey(name);
+    this.#register = new IdempotencyRegister(context, execute, name, pending.deadlineMs);
+    this.#onEnd = onEnd;
+  }
+
+  get isAnswered(): boolean {
+    return this.#pending.isAnswered;
   }
 
   start(): void {
+    this.#stopTicking();
     if (this.#isLookup) this.#readClaim();
     else this.#claim();
+  }
+
+  /** Waits for {@link start} or {@link replay}, until the request's deadline. */
+  wait(): void {
+    this.#answerAtDeadline(refusals.outcomeUnknown('an earlier request with this opId is still in progress'));
+  }
+
+  /** Answers a waiting request from the record that another attempt has completed. */
+  replay(claim: IdempotencyRecord, outcome: RecordedOutcome): void {
+    this.#stopTicking();
+    this.#pending.answer(this.#matches(claim) ? this.#recorded(outcome) : refusals.opMismatch());
+  }
+
+  tick(nowMs: number): void {
+    const reply = this.#replyAtDeadline;
+    if (reply === undefined || nowMs < this.#pending.deadlineMs) return;
+    this.#stopTicking();
+    this.#pending.answer(reply);
   }
 
   /** Whether the request only looks up the outcome of an earlier write. */
@@ -54,38 +101,37 @@ export class IdempotentWrite {
     return isLookUp(this.#pending.request.operation.mutation);
   }
 
+  #matches(claim: IdempotencyRecord): boolean {
+    const { request, key } = this.#pending;
+    return claim.key === key && (this.#isLookup || claim.fingerprint === request.operation.fingerprint);
+  }
+
   #claim(): void {
-    const { operation } = this.#pending.request;
-    const { fingerprint } = operation;
-    const claim: IdempotencyRecord = {
-      key: this.#pending.key,
-      fingerprint,
-      operation: operation.id,
-      shared: false,
-      outcome: null,
-    };
-    this.#write(claim, 'absent', (reply) => {
-      if (reply.kind === 'mutated') {
-        this.#creator = true;
-        this.#execute(claim);
-      } else this.#afterRefusal(reply);
+    const { key, request } = this.#pending;
+    const { id, fingerprint } = request.operation;
+    const claim: IdempotencyRecord = { key, fingerprint, operation: id, shared: false, outcome: null };
+    this.#register.write(claim, (reply) => {
+      if (reply.kind !== 'mutated') return this.#afterRefusal(reply);
+      this.#attempt = CREATOR_ATTEMPT;
+      this.#execute(claim);
     });
   }
 
   /** Handles a failed write of the idempotency record: reads it after a conflict, and otherwise fails the request. */
   #afterRefusal(reply: Reply): void {
-    if (reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED') this.#readClaim();
-    else this.#pending.answer(this.#notExecuted(reply));
+    if (isConflict(reply) && this.#timeLeft() > 0) this.#readClaim();
+    else this.#fail(reply);
   }
 
   #readClaim(): void {
-    const timeoutMs = this.#timeLeft();
-    this.#run({ kind: 'get', key: this.#claimKey, level: 'QUORUM', allowStale: false, timeoutMs }, (reply) => {
-      if (reply.kind !== 'value' || reply.receipt.degraded) this.#pending.answer(this.#notExecuted(reply));
-      else if (reply.value === null && this.#isLookup) this.#claimAsNotApplied();
-      else if (reply.value === null) this.#claim();
-      else this.#join(parseIdempotencyRecord(new TextDecoder().decode(reply.value)), reply.version);
-    });
+    this.#register.read(
+      (claim) => {
+        if (claim !== null) this.#join(claim);
+        else if (this.#isLookup) this.#claimAsNotApplied();
+        else this.#claim();
+      },
+      (reply) => this.#fail(reply),
+    );
   }
 
   /** Records an unused idempotency key as not applied, so that a delayed write with that key can never run. */
@@ -99,82 +145,130 @@ export class IdempotentWrite {
       guarantee: 'quorum',
       accepted: NO_BALLOT,
     } as const;
-    this.#write({ key, fingerprint, operation: id, shared: true, outcome }, 'absent', (reply) => {
-      if (reply.kind === 'mutated') this.#pending.answer(this.#recorded(outcome));
+    const claim = { key, fingerprint, operation: id, shared: true, outcome };
+    this.#register.write(claim, (reply) => {
+      if (reply.kind === 'mutated') this.#end(this.#recorded(outcome), claim);
       else this.#afterRefusal(reply);
     });
   }
 
-  /**
-   * Handles an existing idempotency record. Replies with its saved outcome if it has one; otherwise marks it as shared
-   * by several attempts and runs the write.
-   */
-  #join(claim: IdempotencyRecord | undefined, version: Version): void {
-    this.#creator = false;
-    const { request, key } = this.#pending;
-    const isSame = this.#isLookup || claim?.fingerprint === request.operation.fingerprint;
-    if (claim?.key !== key || !isSame) this.#pending.answer(refusals.opMismatch());
-    else if (claim.outcome !== null) this.#pending.answer(this.#recorded(claim.outcome));
-    else if (claim.shared) {
-      this.#claimVersion = version;
-      this.#execute(claim);
-    } else {
-      const shared = { ...claim, shared: true };
-      this.#write(shared, version, (reply) => {
-        if (reply.kind === 'mutated') this.#execute(shared);
+  /** Takes the next step for an existing record, which is undefined if it is malformed. */
+  #join(claim: IdempotencyRecord | undefined): void {
+    if (claim === undefined || !this.#matches(claim)) return this.#end(refusals.opMismatch(), claim);
+    if (claim.outcome !== null) return this.#end(this.#recorded(claim.outcome), claim);
+    const others = otherAttempts(claim, this.#attempt);
+    this.#isAlone = !claim.shared && others.length === 0;
+    if (this.#isAlone) this.#renew(claim);
+    else if (claim.operation.time <= this.#floor) this.#awaitOthers(claim, others);
+    else if (this.#shouldWaitFor(claim)) this.#poll();
+    else if (claim.shared) this.#execute(claim);
+    else {
+      const joined = { ...claim, attempts: [...others, this.#attemptId()], shared: others.length >= ATTEMPTS_MAX };
+      this.#register.write(joined, (reply) => {
+        if (reply.kind === 'mutated') this.#execute(joined);
         else this.#afterRefusal(reply);
       });
     }
   }
 
+  #attemptId(): string {
+    return (this.#attempt ??= this.#context.random.hex64());
+  }
+
+  /** Whether another attempt is probably in flight. Half of the timeout is kept for running the write here. */
+  #shouldWaitFor({ operation }: IdempotencyRecord): boolean {
+    const isRecent = this.#context.links.now() - operation.time < IN_FLIGHT_MS * 1_000;
+    return isRecent && this.#timeLeft() > this.#pending.request.timeoutMs / 2;
+  }
+
+  /** Withdraws after TOO_OLD, and waits until the other attempts have stored an outcome or withdrawn too. */
+  #awaitOthers(claim: IdempotencyRecord, others: readonly string[]): void {
+    const waitedMs = this.#context.clock.monotonicMs() - this.#tooOldAtMs;
+    if (!claim.shared && others.length < (claim.attempts?.length ?? 1))
+      this.#register.write({ ...claim, attempts: others }, (reply) => {
+        if (reply.kind === 'mutated') this.#poll();
+        else this.#afterRefusal(reply);
+      });
+    else if (waitedMs < REPORT_WAIT_MS && this.#timeLeft() > 2 * POLL_MAX_MS) this.#poll();
+    else
+      this.#end(refusals.outcomeUnknown("the operation with this opId is older than the key's deduplication window"));
+  }
+
+  #poll(): void {
+    const delayMs = exponentialBackoffMs(this.#polls++, POLL_MIN_MS, POLL_MAX_MS);
+    this.#context.clock.setTimer(Math.min(delayMs, this.#timeLeft() / 4), () => this.#readClaim());
+  }
+
+  /**
+   * Replaces an operation ID that no attempt has applied. A busy key's window can pass the new ID while the record is
+   * being written, so the ID is dated after that write's expected end, and the operation waits until then.
+   */
+  #renew(claim: IdempotencyRecord): void {
+    const { mint, clock, links } = this.#context;
+    const leadMs = Math.min(1.5 * this.#register.lastWriteMs, CLOCK_BOUND_MS, this.#timeLeft() / 4);
+    const dueMs = clock.monotonicMs() + leadMs;
+    const operation = mint.backdated(Math.max(links.now(), this.#floor + 1) + Math.round(leadMs * 1_000));
+    const renewed = { ...claim, operation, attempts: [this.#attemptId()] };
+    this.#register.write(renewed, (reply) => {
+      if (reply.kind !== 'mutated') this.#afterRefusal(reply);
+      else clock.setTimer(Math.max(0, dueMs - clock.monotonicMs()), () => this.#execute(renewed));
+    });
+  }
+
   #execute(claim: IdempotencyRecord): void {
     const { request } = this.#pending;
-    const operation = makeOperation(claim.operation, 'consensus', request.operation.mutation);
+    const operation = { ...request.operation, id: claim.operation, form: 'consensus' } as const;
     this.#run({ ...request, operation, timeoutMs: this.#timeLeft() }, (reply) => {
-      if (reply.kind === 'error' && reply.error.code === 'TOO_OLD') this.#onTooOld(claim, reply.error.floor ?? 0);
-      else this.#record(claim, reply);
+      if (reply.kind !== 'error' || reply.error.code !== 'TOO_OLD') return this.#record(claim, reply);
+      this.#floor = reply.error.floor ?? claim.operation.time;
+      this.#tooOldAtMs = this.#context.clock.monotonicMs();
+      this.#join(claim);
     });
   }
 
-  #onTooOld(claim: IdempotencyRecord, floor: number): void {
-    if (!this.#creator || this.#claimVersion === undefined) {
-      this.#pending.answer(
-        refusals.outcomeUnknown("the operation with this opId is older than the key's deduplication window"),
-      );
-      return;
-    }
-    const { mint, clock } = this.#context;
-    const operation: Ballot = mint.mint(this.#pending.key, clock.physicalMicros(), floor);
-    const again = { ...claim, operation };
-    // Store the new operation ID with a compare-and-set, which fails if a concurrent attempt has started using the old
-    // ID.
-    this.#write(again, this.#claimVersion, (reply) => {
-      if (reply.kind === 'mutated') this.#execute(again);
-      else this.#afterRefusal(reply);
-    });
-  }
-
-  /** Stores the outcome in the idempotency record, then replies. The reply is the same if storing fails. */
+  /** Stores the outcome in the idempotency record, or withdraws if this attempt applied nothing. */
   #record(claim: IdempotencyRecord, reply: Reply): void {
     const outcome = outcomeToRecord(reply);
-    if (outcome === undefined || this.#claimVersion === undefined)
-      this.#pending.answer(this.#creator ? reply : refusalAsUnknown(reply));
-    else {
-      this.#write({ ...claim, outcome }, this.#claimVersion, () => {
-        this.#pending.answer(reply);
-      });
-    }
+    const { key, fingerprint, operation } = claim;
+    if (outcome !== undefined) this.#report(reply, ({ shared }) => ({ key, fingerprint, operation, shared, outcome }));
+    else if (reply.kind === 'error' && reply.error.definite) this.#withdraw(reply);
+    else this.#end(reply);
   }
 
-  #write(claim: IdempotencyRecord, expect: Expectation, done: (reply: Reply) => void): void {
-    const { mint, clock } = this.#context;
-    const id = mint.mint(this.#claimKey, clock.physicalMicros());
-    const operation = makeOperation(id, 'consensus', idempotencyRecordPut(claim, expect));
-    const timeoutMs = this.#timeLeft();
-    this.#run({ kind: 'mutate', key: this.#claimKey, level: 'QUORUM', operation, name: null, timeoutMs }, (reply) => {
-      if (reply.kind === 'mutated') this.#claimVersion = reply.version;
-      done(reply);
-    });
+  /** Ends an attempt that could not read or write the record, and has applied nothing. */
+  #fail(cause: Reply): void {
+    this.#withdraw(this.#notExecuted(cause));
+  }
+
+  #withdraw(refusal: ErrorReply): void {
+    const reply = this.#isAlone ? refusal : refusalAsUnknown(refusal);
+    if (this.#attempt === undefined) this.#end(reply);
+    else this.#report(reply, (claim) => ({ ...claim, attempts: otherAttempts(claim, this.#attempt) }));
+  }
+
+  /** Changes the record, then replies. The reply is the same if the change fails. */
+  #report(reply: Reply, change: (claim: IdempotencyRecord) => IdempotencyRecord): void {
+    if (this.#timeLeft() < REPORT_TIMEOUT_MS) {
+      this.#register.deadlineMs = this.#context.clock.monotonicMs() + REPORT_TIMEOUT_MS;
+      this.#answerAtDeadline(reply);
+    }
+    this.#register.update(change, (stored) => this.#end(reply, stored));
+  }
+
+  #answerAtDeadline(reply: Reply): void {
+    this.#replyAtDeadline = reply;
+    this.#context.calls.begins(this);
+  }
+
+  #stopTicking(): void {
+    if (this.#replyAtDeadline !== undefined) this.#context.calls.ends(this);
+    this.#replyAtDeadline = undefined;
+  }
+
+  #end(reply: Reply, stored?: IdempotencyRecord): void {
+    this.#stopTicking();
+    this.#onEnd(this.#name, stored);
+    this.#pending.answer(reply);
   }
 
   #recorded({ applied, existed, version, accepted, guarantee }: RecordedOutcome): Reply {

@@ -7,6 +7,7 @@
  *     b: put x 2 if a at ALL via n2          add a condition (the version of `a`, or `absent`) and a level
  *     ... ttl 1s within 90ms minted +400ms   set the TTL, the timeout and the timestamp offset
  *     ... in session                         use the scenario's shared session
+ *     ... op-id order                        add an idempotency key
  *     ... meanwhile                          run the next line in the same event loop iteration
  *     a again via n3                         resend operation `a`
  *     a => waiting                           check the outcome of the latest attempt of `a`
@@ -324,7 +325,7 @@ class Scenario {
     const { stand } = this.#cluster.node(after('via', words) ?? 'n1');
     const form = expect === null ? formOf(stand?.policy ?? this.#policy, level) : 'consensus';
     const operation = makeOperation({ time, node: `client-${label}`, incarnation, sub: 0 }, form, mutation);
-    return { kind: 'mutate', key, level, timeoutMs, operation, name: null };
+    return { kind: 'mutate', key, level, timeoutMs, operation, name: after('op-id', words) ?? null };
   }
 
   #expectation(named: string | undefined): Expectation | null {

@@ -1,0 +1,51 @@
+/** Sends one idempotency key to several simulated nodes at once, while other clients keep the key busy. */
+import { LOOK_UP, makeOperation, type Operation } from '../../../src/core/register/operation.js';
+import type { Reply } from '../../../src/core/request.js';
+import { Ring } from '../../../src/core/ring.js';
+import { putOperation } from '../../core/register/operations.js';
+import { SdkSimulation } from './sdk-simulation.js';
+
+const KEY = 'busy';
+const REPLICAS = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 }).homeReplicas(KEY);
+
+export class BusyKey {
+  readonly #world: SdkSimulation;
+  #lastTime = 0;
+
+  constructor(seed: number, writers: number) {
+    this.#world = new SdkSimulation(seed);
+    const write = (): void => this.#send(0, this.#put('other'), null, write);
+    for (let i = 0; i < writers; i += 1) write();
+    this.#run(20);
+  }
+
+  /** Sends a put through each replica in `puts` and a look-up through each in `lookUps`, and returns all replies. */
+  duplicates(name: string, puts: readonly number[], lookUps: readonly number[] = []): Reply[] {
+    const replies: Reply[] = [];
+    const collect = (reply: Reply): void => void replies.push(reply);
+    for (const replica of puts) this.#send(replica, this.#put(name), name, collect);
+    if (lookUps.length > 0) this.#run(10);
+    for (const replica of lookUps)
+      this.#send(replica, makeOperation(this.#put('').id, 'consensus', LOOK_UP), name, collect);
+    this.#run(1_000, () => replies.length === puts.length + lookUps.length);
+    return replies;
+  }
+
+  #run(ms: number, until?: () => boolean): void {
+    const { cluster } = this.#world;
+    cluster.run(cluster.scheduler.nowMs + ms, until);
+  }
+
+  #put(value: string): Operation {
+    this.#lastTime = Math.max(this.#lastTime + 1, this.#world.cluster.node(REPLICAS[0]!).now());
+    return putOperation(this.#lastTime, value, { form: 'consensus' });
+  }
+
+  #send(replica: number, operation: Operation, name: string | null, done: (reply: Reply) => void): void {
+    const { cluster, random } = this.#world;
+    const request = { kind: 'mutate', key: KEY, level: 'QUORUM', operation, name, timeoutMs: 900 } as const;
+    cluster.scheduler.atTime(random.around(0.1), undefined, () =>
+      cluster.node(REPLICAS[replica]!).execute(request, done),
+    );
+  }
+}
