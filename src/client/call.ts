@@ -37,6 +37,8 @@ export interface AttemptChannel {
   readonly progressMs: number;
   /** False if the node runs a release without cluster-wide scans, or is another kind of database. */
   readonly coordinatesScans: boolean;
+  /** False if the node runs a release without reservations, or is another kind of database. */
+  readonly keepsReservations: boolean;
   readonly breaker: CircuitBreaker;
   readonly load: LoadScore;
   /** The time until which the node asked this client to back off. Until then, reads prefer other nodes. */
@@ -132,6 +134,11 @@ export abstract class Call extends ListEntry {
 
   /** Whether the call has an idempotency key (`opId`). */
   get isNamed(): boolean {
+    return false;
+  }
+
+  /** Whether the call is a read that acquires or releases a reservation. The key's owner may delay its reply. */
+  get isReserving(): boolean {
     return false;
   }
 

@@ -42,7 +42,7 @@ export abstract class KeyCalls {
   protected constructor(
     settings: Settings,
     engine: Engine,
-    parts: Omit<UpdateContext, 'dispatch'> & { readonly warn?: Warn },
+    parts: Omit<UpdateContext, 'dispatch' | 'contention'> & { readonly warn?: Warn },
   ) {
     this.#engine = engine;
     this.dispatch = new Dispatch(settings, engine, parts.codec, parts.warn);

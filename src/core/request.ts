@@ -10,6 +10,7 @@ import type { Level } from './level.js';
 import { keyProblem, valueProblem } from './limits.js';
 import type { Operation } from './register/operation.js';
 import type { ReceiptShape } from './receipt.js';
+import type { Reservation } from './reservation.js';
 import type { State, ValueEncoding } from './register/state.js';
 import type { Version } from './register/version.js';
 
@@ -18,6 +19,8 @@ export type Request = GetRequest | MutateRequest | ListRequest | ScanRequest;
 interface RequestBase {
   /** The time remaining until the request's deadline. */
   readonly timeoutMs: number;
+  /** Set only on the reads and writes of `update`. */
+  readonly reservation?: Reservation | undefined;
 }
 
 export interface GetRequest extends RequestBase {
@@ -127,6 +130,8 @@ export function isFound({ value, unchanged }: ValueReply): boolean {
 
 export interface MutateReply {
   readonly kind: 'mutated';
+  /** Set if the request had a `reservation` and another client has reserved the key. */
+  readonly contended?: true | undefined;
   readonly version: Version;
   /** The ballot under which the write's batch was accepted; NO_BALLOT if it is no longer known. */
   readonly accepted: Ballot;

@@ -25,6 +25,7 @@ import { Admission } from './requests/load-shedding.js';
 import { refusedChange } from './repair/policy-change.js';
 import { BackgroundTasks } from './repair/background-tasks.js';
 import { Coordinator } from './requests/coordinator.js';
+import { KeyReservations } from './requests/key-reservations.js';
 import { LocalReadFastPath } from './requests/local-read-fast-path.js';
 import { IdempotentWriteQueue } from './requests/idempotent-write-queue.js';
 import { ForwardCall } from './requests/forward-call.js';
@@ -59,6 +60,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #coordinator: Coordinator;
   readonly #idempotentWrites: IdempotentWriteQueue;
   readonly #localReads: LocalReadFastPath;
+  readonly #reservations: KeyReservations;
   readonly #scans: ScanService;
   readonly #context: CoordinatorContext;
   readonly #admission: Admission;
@@ -75,6 +77,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       Math.floor(IN_FLIGHT_BYTES_MAX * memoryScale),
     );
     this.#options = options;
+    this.#reservations = new KeyReservations(options.clock);
     const { self, cluster, store, memory } = options;
     this.#ring = new Ring({ ...(memory.seats.layout ?? cluster), lost: lostIn(memory.seats) });
     const heard = new PeerWalPositions(self.node, memory.heard);
@@ -171,6 +174,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
+    if (request.reservation !== undefined) return undefined;
     return this.#membership.members.votes && !this.#stopping ? this.#localReads.answer(request, caller) : undefined;
   }
 
@@ -287,6 +291,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#membership.mover.stop();
     this.#background.stop();
     this.live.stop();
+    this.#reservations.clear();
     // A reply can start an internal request, so check again after each wait.
     while (this.#admission.requests > 0) await this.#admission.nextIdle();
     await new Promise<void>((resolve) => {
@@ -337,10 +342,19 @@ export class Node implements Kv, NodeClock, RequestOwner {
     pending.source = source;
     pending.heldBytes = bytes;
     if (!pending.homes.includes(this.id)) this.#forward(pending, source);
-    else if (request.kind === 'get') this.#coordinator.get(pending as PendingRequest<GetRequest>);
+    else if (request.kind === 'get') this.#get(pending as PendingRequest<GetRequest>);
     else if (request.name === null || origin === 'self')
       this.#coordinator.mutate(pending as PendingRequest<MutateRequest>);
     else this.#idempotentWrites.run(pending as PendingRequest<MutateRequest>, request.name);
+  }
+
+  /** Reservations are kept by the key's first reachable replica, which also coordinates the key's writes. */
+  #get(pending: PendingRequest<GetRequest>): void {
+    const { request, homes, source } = pending;
+    if (request.reservation === undefined) return this.#coordinator.get(pending);
+    const first = homes.find((id) => id === this.id || this.reaches(id));
+    if (first !== this.id && source.origin === 'client') this.#forward(pending, source);
+    else this.#reservations.admit(pending, () => this.#coordinator.get(pending));
   }
 
   #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: Source, done: (reply: Reply) => void): void {
@@ -367,7 +381,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       const later = reply.error.definite ? done : (next: Reply): void => done(refusals.afterMove(next));
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
     }
-    done(reply);
+    done(this.#reservations.answered(pending, reply));
     this.live.answered(pending, reply);
   }
 

@@ -53,8 +53,10 @@ export function report(attempt: Attempt, verdict: AttemptOutcome, nowMs: number,
       // Clear the node's "no quorum" mark only after the mark has expired. A success that arrives sooner may have been
       // produced before the node lost its quorum.
       if (nowMs >= carrier.cutOffUntilMs) carrier.cutOffUntilMs = -Infinity;
-      carrier.load.answered(latencyMs, nowMs);
-      if (attempt.previous === null) hedging.observe(call, latencyMs, nowMs);
+      // Time spent waiting for a reservation says nothing about the node's speed.
+      if (call.isReserving) carrier.load.abandoned();
+      else carrier.load.answered(latencyMs, nowMs);
+      if (attempt.previous === null && !call.isReserving) hedging.observe(call, latencyMs, nowMs);
       return true;
     case 'refused':
       lease.succeed(nowMs);

@@ -9,6 +9,8 @@ import { isLarge } from './admission-queue.js';
  * the timeout.
  */
 const ANSWER_MARGIN_MS = 50;
+/** The attempt timeout of a read that waits for other clients' reservations. */
+const RESERVING_TIMEOUT_MS = 30_000;
 
 /**
  * Returns the timeout of a new attempt, in milliseconds. A large write gets extra time for all large values in flight.
@@ -16,6 +18,7 @@ const ANSWER_MARGIN_MS = 50;
  */
 export function timeoutForAttempt(call: Call, attemptTimeoutMs: number, leftMs: number, largeBytes: number): number {
   const waitLimitMs = scaledTimeoutMs(attemptTimeoutMs, 1, isLarge(call) ? largeBytes : 0);
+  if (call.isReserving) return Math.max(waitLimitMs, Math.min(leftMs, RESERVING_TIMEOUT_MS));
   return call.tries < RETRY_ATTEMPTS ? waitLimitMs : Math.max(waitLimitMs, leftMs);
 }
 

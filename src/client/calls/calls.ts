@@ -1,4 +1,5 @@
 /** The kinds of call: read a key, change a key, scan the cluster, list a node's keys. */
+import type { Reservation } from '../../core/reservation.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { SeenState } from '../../core/session/seen-state.js';
@@ -38,6 +39,7 @@ export interface Waiter<R> {
 
 /** The parameters of a read, excluding the key. */
 interface Read {
+  readonly reservation?: Reservation | undefined;
   readonly level: Level;
   readonly allowStale: boolean;
   readonly known: Version | undefined;
@@ -65,9 +67,13 @@ export class GetCall extends Call {
     return this.read.level;
   }
 
+  override get isReserving(): boolean {
+    return this.read.reservation !== undefined;
+  }
+
   request(timeoutMs: number): Request {
-    const { level, allowStale, known, after } = this.read;
-    return { kind: 'get', key: this.key, level, allowStale, known, after, timeoutMs };
+    const { level, allowStale, known, after, reservation } = this.read;
+    return { kind: 'get', key: this.key, level, allowStale, known, after, reservation, timeoutMs };
   }
 
   answer(reply: Reply): boolean {
@@ -122,9 +128,9 @@ export class MutateCall extends Call {
 
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
-    const { level, form, mutation, name, above } = this.write;
+    const { level, form, mutation, name, above, reservation } = this.write;
     this.#operation ??= makeOperation(clock.mint(nowMs), form, mutation);
-    return { kind: 'mutate', key: this.key, level, operation: this.#operation, name, above, timeoutMs };
+    return { kind: 'mutate', key: this.key, level, operation: this.#operation, name, above, reservation, timeoutMs };
   }
 
   answer(reply: Reply): boolean {

@@ -1,4 +1,5 @@
 /** Validates the arguments of reads and writes, applies defaults, and starts the calls on the engine. */
+import { RESERVATION_MS, type Reservation } from '../../core/reservation.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { valueProblem } from '../../core/limits.js';
 import type { SeenState } from '../../core/session/seen-state.js';
@@ -17,8 +18,9 @@ import type { GetResult, MutateResult } from '../results.js';
 import { checkVersion, ttlOf, writeOf, type WriteConditions, type Write } from './writes.js';
 import type { Warn } from '../../core/warnings.js';
 
-/** Extra read parameters that only sessions set. */
+/** Extra read parameters that only sessions and updates set. */
 interface ReadConstraints {
+  readonly reservation?: Reservation | undefined;
   readonly after?: SeenState | undefined;
   /** The node that must serve the read, or null if any node may. */
   readonly target?: AttemptChannel | null;
@@ -55,12 +57,12 @@ export class Dispatch {
     options: GetOptions,
     deadlineMs: number,
     waiter: Waiter<GetResult>,
-    { after, target = null }: ReadConstraints = ANY,
+    { after, target = null, reservation }: ReadConstraints = ANY,
   ): void {
     checkKey(key);
     const { allowStale = false, knownVersion } = options;
     const known = knownVersion === undefined ? undefined : checkVersion('knownVersion', knownVersion);
-    const read = { level: this.level(options), allowStale, known, after, target };
+    const read = { level: this.level(options), allowStale, known, after, target, reservation };
     this.#start(
       new GetCall(key, deadlineMs, read, this.codec, this.tap?.read(key, waiter) ?? waiter),
       waiter,
@@ -89,12 +91,33 @@ export class Dispatch {
     deadlineMs: number,
     waiter: Waiter<MutateResult>,
     above?: Ballot,
+    reservation?: Reservation,
   ): void {
     checkKey(key);
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };
-    const [write, signal] = [writeOf(mutation, above, options, defaults), signalOf(options)];
+    const [plain, signal] = [writeOf(mutation, above, options, defaults), signalOf(options)];
+    const write = reservation === undefined ? plain : { ...plain, reservation };
     const told = this.cache?.watch(key, mutation, waiter, write.name !== null) ?? waiter;
     this.#start(new MutateCall(key, deadlineMs, write, this.tap?.write(key, write, told) ?? told), waiter, signal);
+  }
+
+  /** Sends a read only for its effect on the key's reservation. A failure is ignored, because reservations expire. */
+  release(key: string, reservation: Reservation): void {
+    const read = {
+      level: 'ONE',
+      allowStale: true,
+      known: undefined,
+      after: undefined,
+      target: null,
+      reservation,
+    } as const;
+    const ignored = { resolve: () => undefined, reject: () => undefined };
+    this.engine.start(new GetCall(key, this.now() + RESERVATION_MS, read, this.codec, ignored));
+  }
+
+  /** Whether any node keeps reservations. */
+  get canReserve(): boolean {
+    return this.engine.nodes.members.some(({ pipe }) => pipe?.keepsReservations === true);
   }
 
   /** Sends one request that looks up the outcome of an earlier write. */

@@ -4,6 +4,7 @@ import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { scanUnsupported } from '../../core/refusals.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
+import { withoutReservation } from '../../core/reservation.js';
 import { Aborts } from './aborts.js';
 import {
   Attempt,
@@ -208,6 +209,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     const waitLimitMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
     const timeoutMs = timeForNode(Math.min(waitLimitMs, leftMs));
     const attempt = new Attempt(call, carrier, call.request(timeoutMs, now, this.#time), waitLimitMs, call.last);
+    if (!carrier.keepsReservations) attempt.request = withoutReservation(attempt.request);
     const leave = carrier.breaker.tryAcquire(now);
     if (!leave.granted) throw new Error(`node ${carrier.name} was chosen although its breaker is open`);
     attempt.lease = leave;

@@ -1,4 +1,5 @@
 /** Validates the options of a write and chooses between the consensus and last-writer-wins paths. */
+import type { Reservation } from '../../core/reservation.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { idempotencyKeyProblem } from '../../core/idempotency-record.js';
 import type { Level } from '../../core/level.js';
@@ -19,6 +20,7 @@ export interface Write {
   readonly name: string | null;
   /** For a session write, the highest ballot that the session has seen for the key. */
   readonly above: Ballot | undefined;
+  readonly reservation?: Reservation | undefined;
 }
 
 /** The precondition, expiry handling and ordering constraint of a write. */

@@ -92,6 +92,7 @@ export class Balancer {
 
   /** Returns a healthy replica that the call has not tried, if any. */
   pickHome(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+    if (call.isReserving) return firstOf(call, homes, nowMs);
     if (!call.mutates) {
       const picked =
         this.#pickAmong(this.#preferred, call, homes, nowMs) ?? this.#pickAmong(this.#local, call, homes, nowMs);

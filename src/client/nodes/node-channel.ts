@@ -61,6 +61,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   cutOffUntilMs = -Infinity;
   largeMs = -Infinity;
   progressMs = -Infinity;
+  keepsReservations = false;
   coordinatesScans = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
   isPassedOver = false;
@@ -221,6 +222,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   opened(hello: Hello, exchange: ClockExchange): void {
     this.tried = true;
     this.problem = undefined;
+    this.keepsReservations = supportsFeature('reservations', hello.wireVersion ?? 0);
     this.coordinatesScans = supportsFeature('rangeReads', hello.wireVersion ?? 0);
     this.#open = true;
     this.#failures = 0;

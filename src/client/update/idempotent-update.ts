@@ -62,15 +62,20 @@ export class IdempotentUpdate {
     }
   }
 
+  /** Flags the opId as that of an update. This does not depend on the key's value, so it can run ahead of the write. */
+  async mark(requests: KeyRequests): Promise<void> {
+    if ((await this.#outcome(requests, this.opId, markerKey(this.key))) !== undefined) {
+      throw opIdUnavailable(this.key, this.opId);
+    }
+    this.#isMarked = true;
+  }
+
   /**
    * Sends `mutation` under the update's next unused idempotency key. If an earlier attempt was applied, returns that
    * result instead. Rejects like a compare-and-set.
    */
   async write(requests: KeyRequests, mutation: Mutation): Promise<AppliedSlot> {
-    if (!this.#isMarked && (await this.#outcome(requests, this.opId, markerKey(this.key))) !== undefined) {
-      throw opIdUnavailable(this.key, this.opId);
-    }
-    this.#isMarked = true;
+    if (!this.#isMarked) await this.mark(requests);
     for (; ; this.#slot += 1) {
       const name = slotName(this.context.seal, this.opId, this.#slot);
       try {

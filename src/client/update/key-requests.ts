@@ -1,8 +1,9 @@
 /** Sends the reads, conditional writes and outcome lookups that `client.update` needs. */
+import type { Reservation } from '../../core/reservation.js';
 import type { Level } from '../../core/level.js';
 import type { Mutation } from '../../core/register/operation.js';
 import type { Version } from '../../core/register/version.js';
-import type { ValueReply } from '../../core/request.js';
+import type { Reply, ValueReply } from '../../core/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Random } from '../../ports/random.js';
@@ -10,6 +11,7 @@ import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { WriteRef } from '../calls/resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
+import type { Contention } from './contention.js';
 
 export interface UpdateContext {
   readonly clock: Clock;
@@ -17,6 +19,7 @@ export interface UpdateContext {
   readonly codec: ValueCodec;
   readonly seal: CursorSigner;
   readonly dispatch: Dispatch;
+  readonly contention: Contention;
 }
 
 /** A key's value and version. The value stays encoded, so that each update callback decodes its own copy. */
@@ -51,7 +54,7 @@ export class KeyRequests {
   readonly #controller: AbortController | undefined;
 
   constructor(
-    private readonly dispatch: Dispatch,
+    private readonly context: UpdateContext,
     callers: readonly Caller[],
   ) {
     const { plan, signal } = callers[0]!;
@@ -66,22 +69,34 @@ export class KeyRequests {
     this.#controller?.abort();
   }
 
-  read(): Promise<Snapshot> {
+  read(reservation?: Reservation): Promise<Snapshot> {
     return new Promise((resolve, reject) => {
-      this.dispatch.get(this.#key, { level: this.#level, signal: this.#controller?.signal }, this.#deadlineMs, {
-        resolve: ({ value: _decoded, ...read }, reply) => {
-          const { value, encoding } = reply as ValueReply;
-          resolve({ ...read, encoded: value === null ? undefined : { bytes: new Uint8Array(value), encoding } });
+      this.context.dispatch.get(
+        this.#key,
+        { level: this.#level, signal: this.#controller?.signal },
+        this.#deadlineMs,
+        {
+          resolve: ({ value: _decoded, ...read }, reply) => {
+            const { value, encoding } = reply as ValueReply;
+            resolve({ ...read, encoded: value === null ? undefined : { bytes: new Uint8Array(value), encoding } });
+          },
+          reject,
         },
-        reject,
-      });
+        { reservation },
+      );
     });
   }
 
   write(mutation: Mutation, opId?: string): Promise<MutateResult> {
     const options = { level: this.#level, signal: this.#controller?.signal, opId };
     return new Promise((resolve, reject) => {
-      this.dispatch.mutate(this.#key, mutation, options, this.#deadlineMs, { resolve, reject });
+      const { dispatch, contention } = this.context;
+      const written = (result: MutateResult, reply: Reply): void => {
+        contention.report(this.#key, reply.kind === 'mutated' && reply.contended === true);
+        resolve(result);
+      };
+      const [waiter, reservation] = [{ resolve: written, reject }, contention.reservation('release')];
+      dispatch.mutate(this.#key, mutation, options, this.#deadlineMs, waiter, undefined, reservation);
     });
   }
 
@@ -90,6 +105,6 @@ export class KeyRequests {
    * CONDITION_FAILED.
    */
   lookUp(sought: WriteRef, key = this.#key): ReturnType<Dispatch['look']> {
-    return this.dispatch.look(key, sought, this.#level, { signal: this.#controller?.signal }, this.#deadlineMs);
+    return this.context.dispatch.look(key, sought, this.#level, { signal: this.#controller?.signal }, this.#deadlineMs);
   }
 }

@@ -5,7 +5,7 @@ import type { Timer } from '../../ports/clock.js';
 import type { EncodedValue } from '../../ports/value-codec.js';
 import { TICK_MS } from '../timer-wheel.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
-import type { Snapshot, UpdateContext } from './key-requests.js';
+import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
 import type { Change, UpdateResult } from './types.js';
 import { timedOut } from './update-errors.js';
 
@@ -55,6 +55,10 @@ export class PendingUpdate {
   signal: AbortSignal | null = null;
   attempts = 0;
   isSettled = false;
+  /** How long the callback's last run took. */
+  callbackMs = 0;
+  /** How many writes the key's queue had sent when this update was called. */
+  writesBefore = 0;
   invocation: Invocation | undefined;
   /** The timeout or abort that ends this update. */
   interruption: FulcrumError | undefined;
@@ -64,6 +68,9 @@ export class PendingUpdate {
    */
   onInterrupt: (() => void) | undefined;
   readonly #timer: Timer;
+  readonly #marked: Promise<void> | undefined;
+  #startMarking: (() => void) | undefined;
+  #marking: KeyRequests | undefined;
   #resolve!: (result: UpdateResult) => void;
   #reject!: (error: unknown) => void;
   #submitTask!: (task: () => void) => void;
@@ -81,6 +88,19 @@ export class PendingUpdate {
     this.deadlineMs = context.clock.monotonicMs() + plan.timeoutMs;
     this.#timer = context.clock.setTimer(plan.timeoutMs + DEADLINE_GRACE_MS, () => this.interrupt(timedOut(plan.key)));
     this.#awaitTask();
+    const { idempotent } = plan;
+    if (idempotent === undefined) return;
+    // Chained here, so that the request runs in the caller's async context.
+    this.#marked = new Promise<void>((resolve) => (this.#startMarking = resolve))
+      .then(() => (this.isSettled ? undefined : idempotent.mark((this.#marking = new KeyRequests(context, [this])))))
+      // After a failure, the write repeats the request and reports its error.
+      .catch(() => undefined);
+  }
+
+  /** Registers the update's opId, once. Never rejects. Returns undefined if the update has no opId. */
+  mark(): Promise<void> | undefined {
+    this.#startMarking?.();
+    return this.#marked;
   }
 
   /**
@@ -105,6 +125,7 @@ export class PendingUpdate {
     this.inCallerContext(() => {
       void this.#evaluate(input).then((outcome) => {
         invocation.outcome = outcome;
+        this.callbackMs = this.context.clock.monotonicMs() - invocation.startedMs;
         end();
       });
     });
@@ -166,6 +187,7 @@ export class PendingUpdate {
     if (this.isSettled) return;
     this.isSettled = true;
     this.#timer.cancel();
+    this.#marking?.cancel();
     this.#endInvocation?.();
     this.onSettled(this);
   }

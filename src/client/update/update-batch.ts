@@ -24,6 +24,8 @@ interface Step {
 export class UpdateBatch {
   /** The next queued update, if its callback was given this batch's final value and has not returned yet. */
   successor: PendingUpdate | undefined;
+  /** The state that an update with an opId has just stored. Undefined after a replay, whose state may be old. */
+  written: Snapshot | undefined;
   readonly #steps: Step[] = [];
   /**
    * A placeholder version for the values between a batch's updates. They are never stored, so no compare-and-set may
@@ -34,6 +36,8 @@ export class UpdateBatch {
   constructor(
     private readonly context: UpdateContext,
     private readonly stored: Snapshot,
+    /** Called when the write has succeeded, before any update is resolved. */
+    private readonly onWritten: () => void,
   ) {
     this.#intermediate = unusedVersion(context);
   }
@@ -129,6 +133,12 @@ export class UpdateBatch {
       : idempotent.findApplied(requests));
     if (applied === undefined) return update.complete(outcome, this.stored);
     const { result, isOwnValue } = applied;
+    if (isOwnValue && !result.receipt.replayed) {
+      // Copy the bytes, because the caller is about to receive the value and may change it.
+      const { bytes, encoding } = this.state.encoded!;
+      const { version, receipt } = result;
+      this.written = { ...this.state, encoded: { bytes: new Uint8Array(bytes), encoding }, version, receipt };
+    }
     if (isOwnValue) return this.#complete(result);
     // The update is known to be applied: a failed read must not turn that into an error.
     const current = this.stored.version === result.version ? this.stored : await requests.read().catch(() => undefined);
@@ -136,7 +146,7 @@ export class UpdateBatch {
   }
 
   #requests(writers: readonly PendingUpdate[]): KeyRequests {
-    const requests = new KeyRequests(this.context.dispatch, writers);
+    const requests = new KeyRequests(this.context, writers);
     for (const update of writers) update.onInterrupt = () => requests.cancel();
     return requests;
   }
@@ -158,6 +168,7 @@ export class UpdateBatch {
 
   #complete({ version, receipt }: MutateResult): void {
     const last = this.state;
+    this.onWritten();
     for (const { update, outcome, state } of this.#steps) {
       update.complete(outcome, { ...state, receipt, version: state === last ? version : state.version });
     }

@@ -3,6 +3,7 @@
  * result.
  */
 import { exponentialBackoffMs } from '../../core/backoff.js';
+import { RESERVATION_MS } from '../../core/reservation.js';
 import { pause } from '../calls/aborts.js';
 import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
 import { expectedVersion, type Invocation, type PendingUpdate } from './pending-update.js';
@@ -22,6 +23,8 @@ const SLICE_MAX_MS = 100;
 /** Bounds of the exponential backoff, with full jitter, after a conflict. */
 const BACKOFF_MIN_MS = 2;
 const BACKOFF_MAX_MS = 1_000;
+/** Retries that need no backoff if they reserve the key. */
+const IMMEDIATE_RETRIES = 3;
 /**
  * The time that must remain before an update's deadline for its write to be sent. Twice the last write's duration is
  * added.
@@ -29,6 +32,8 @@ const BACKOFF_MAX_MS = 1_000;
 const WRITE_RESERVE_MS = 50;
 /** The largest share of an update's timeout that is reserved for its write. */
 const WRITE_RESERVE_SHARE = 0.25;
+/** How many queued updates register their opIds while they wait. */
+const MARK_AHEAD = 4;
 
 export class UpdateQueue {
   /** The pending updates, in call order. */
@@ -39,6 +44,11 @@ export class UpdateQueue {
   #isRunning = false;
   #sliceMs = SLICE_MAX_MS;
   #lastWriteMs = 0;
+  #writes = 0;
+  /** The state that the previous round stored, if the next round may start from it. */
+  #written: Snapshot | undefined;
+  /** Whether this client may hold or be waiting for the key's reservation. */
+  #isReserved = false;
 
   constructor(
     private readonly context: UpdateContext,
@@ -55,13 +65,17 @@ export class UpdateQueue {
   }
 
   add(update: PendingUpdate): void {
+    update.writesBefore = this.#writes;
     this.#updates.add(update);
+    if (this.#updates.size <= MARK_AHEAD) void update.mark();
     this.#schedule();
   }
 
   remove(update: PendingUpdate): void {
     this.#updates.delete(update);
-    if (this.isEmpty) this.#endBackoff?.();
+    if (!this.isEmpty) return;
+    this.#endBackoff?.();
+    this.#release();
   }
 
   get #nowMs(): number {
@@ -83,20 +97,27 @@ export class UpdateQueue {
     // Choose the batch's updates before reading the key, so that no update sees a value that was read before it was
     // called.
     const members = this.#nextMembers();
+    let isRetrying = false;
     try {
-      if (members.length === 0) return;
-      const batch = new UpdateBatch(this.context, await this.#read(members));
+      const stored = members.length === 0 ? undefined : await this.#currentState(members);
+      if (stored === undefined) return;
+      const batch = new UpdateBatch(this.context, stored, () => (this.#isReserved = false));
       await this.#fill(batch, members);
       batch.keepWhile((update) => this.#checkDeadline(update));
-      if (batch.isEmpty) return;
+      // Updates that write nothing cannot conflict, so the next ones need no reservation.
+      if (batch.isEmpty) return this.context.contention.report(this.key, false);
       const sentMs = this.#nowMs;
+      this.#writes += 1;
       const outcome = await batch.commit();
+      this.#written = batch.written;
+      isRetrying = outcome === 'conflict';
       this.#lastWriteMs = this.#nowMs - sentMs;
-      if (outcome === 'conflict') await this.#backOff();
+      if (isRetrying) await this.#backOff();
       else this.#sliceMs = Math.min(SLICE_MAX_MS, this.#sliceMs * 2);
     } catch (error) {
       for (const update of members) update.fail(error);
     } finally {
+      if (!isRetrying) this.#release();
       this.#isRunning = false;
       this.#schedule();
     }
@@ -112,9 +133,45 @@ export class UpdateQueue {
     return members;
   }
 
+  /** Returns a state that the key had after all `members` were called, or undefined if they have ended. */
+  async #currentState(members: readonly PendingUpdate[]): Promise<Snapshot | undefined> {
+    const [first, written] = [members[0]!, this.#written];
+    this.#written = undefined;
+    const marked = first.mark();
+    if (marked === undefined) return this.#read(members);
+    this.#markAhead();
+    // Register the opId first, to keep the time between the read and the write short.
+    await marked;
+    if (first.isSettled) return undefined;
+    const isCurrent = written?.receipt.level === first.plan.level && first.writesBefore < this.#writes;
+    return isCurrent && !this.context.contention.has(this.key) ? written : this.#read(members);
+  }
+
+  #markAhead(): void {
+    let count = 0;
+    for (const update of this.#runnable()) {
+      void update.mark();
+      if (++count === MARK_AHEAD) return;
+    }
+  }
+
+  /** A callback that outlasts a reservation would delay other clients and gain nothing. */
+  #shouldReserve({ callbackMs }: PendingUpdate): boolean {
+    const { contention, dispatch } = this.context;
+    return contention.has(this.key) && callbackMs < RESERVATION_MS && dispatch.canReserve;
+  }
+
+  /** Gives up a reservation that no write has ended. */
+  #release(): void {
+    if (!this.#isReserved) return;
+    const { contention, dispatch } = this.context;
+    this.#isReserved = false;
+    dispatch.release(this.key, contention.reservation('release'));
+  }
+
   /** Reads the key for a batch of updates. The read is cancelled once all of them have timed out or been aborted. */
   async #read(members: readonly PendingUpdate[]): Promise<Snapshot> {
-    const requests = new KeyRequests(this.context.dispatch, members);
+    const requests = new KeyRequests(this.context, members);
     let waiting = members.length;
     for (const update of members) {
       update.onInterrupt = () => {
@@ -124,7 +181,8 @@ export class UpdateQueue {
       };
     }
     try {
-      return await requests.read();
+      this.#isReserved = this.#shouldReserve(members[0]!);
+      return await requests.read(this.#isReserved ? this.context.contention.reservation('acquire') : undefined);
     } finally {
       for (const update of members) update.onInterrupt = undefined;
     }
@@ -189,11 +247,15 @@ export class UpdateQueue {
   }
 
   async #backOff(): Promise<void> {
-    const { clock, random } = this.context;
+    const { clock, random, contention } = this.context;
+    contention.report(this.key, true);
     const [first] = this.#runnable();
     if (first === undefined) return;
     const boundMs = exponentialBackoffMs(first.attempts - 1, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
     this.#sliceMs = Math.max(SLICE_MIN_MS, this.#sliceMs / 2);
+    // The reservation queue orders the retries. Repeated conflicts come from writers that do not use the queue.
+    if (first.attempts <= IMMEDIATE_RETRIES && this.#shouldReserve(first)) return;
+    this.#release();
     const emptied = new Promise<void>((resolve) => (this.#endBackoff = resolve));
     await pause(clock, random.unit() * boundMs, undefined, emptied);
   }

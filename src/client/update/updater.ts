@@ -4,6 +4,7 @@ import { Aborts } from '../calls/aborts.js';
 import { UPDATE, type UpdateOptions } from '../calls/options.js';
 import { checkKey, checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
 import { checkName, checkTtl, majorityLevel } from '../calls/writes.js';
+import { Contention } from './contention.js';
 import { IdempotentUpdate } from './idempotent-update.js';
 import type { UpdateContext } from './key-requests.js';
 import { PendingUpdate, type UpdatePlan } from './pending-update.js';
@@ -16,13 +17,16 @@ const DEFAULT_ATTEMPTS = 25;
 export class Updater {
   readonly #queues = new Map<string, UpdateQueue>();
   readonly #aborts = new Aborts<PendingUpdate>((update, reason) => update.interrupt(aborted(update.plan.key, reason)));
+  private readonly context: UpdateContext;
   #pending = 0;
   #isClosed = false;
 
   constructor(
     private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
-    private readonly context: UpdateContext,
-  ) {}
+    context: Omit<UpdateContext, 'contention'>,
+  ) {
+    this.context = { ...context, contention: new Contention(context.random) };
+  }
 
   /** Queues an update. Throws synchronously if it is invalid or aborted, or if the client is closed or overloaded. */
   run<T>(key: string, change: Change<T>, options: UpdateOptions): Promise<UpdateResult<T>> {

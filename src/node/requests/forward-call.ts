@@ -1,4 +1,5 @@
 /** Forwards a request for a key that this node does not replicate to the key's first reachable replica. */
+import { withoutReservation } from '../../core/reservation.js';
 import { withoutNestedClaim } from '../../core/nested-failure.js';
 import type { Reply } from '../../core/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
@@ -21,7 +22,7 @@ export class ForwardCall implements ReplySink, Ticking {
     const target = homes.find((id) => links.reachable(id));
     if (target !== undefined) {
       calls.begins(this);
-      links.forward(target, request, this, 0);
+      links.forward(target, links.supports(target, 'reservations') ? request : withoutReservation(request), this, 0);
     } else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: homes }));
   }
 

@@ -17,6 +17,8 @@ import type { Host, Scheduler } from './scheduler.js';
 export interface NetworkOptions {
   /** The mean one-way delay of a frame. */
   delayMs: number;
+  /** A fixed one-way delay between two nodes, added to the random one. */
+  distanceMs?: (from: string, to: string) => number;
   drop: number;
   duplicate: number;
   /** The probability that an in-flight request is lost when its link closes. Otherwise the request arrives late. */
@@ -214,6 +216,7 @@ export class SimNetwork {
     for (let copy = 0; copy < copies; copy += 1) {
       const { nowMs } = this.scheduler;
       let delay = this.random.around(this.options.delayMs);
+      delay += this.options.distanceMs?.(from.process.node, to.process.node) ?? 0;
       if (this.options.ordered) {
         delay = Math.max(delay, link.lastArrivalMs[direction] - nowMs);
         link.lastArrivalMs[direction] = nowMs + delay;

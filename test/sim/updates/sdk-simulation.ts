@@ -4,6 +4,7 @@ import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Client } from '../../../src/client/client.js';
 import type { Policy } from '../../../src/core/policy.js';
 import type { Request } from '../../../src/core/request.js';
+import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { Timer } from '../../../src/ports/clock.js';
 import { opening } from '../../client/client-fixture.js';
 import { FakeClock } from '../../client/fake-clock.js';
@@ -15,7 +16,7 @@ import { Prng } from '../plan/prng.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
 
 /** Returns how many milliseconds a message between a client and a node takes, or Infinity to lose it. */
-type Link = (request: Request, direction: 'request' | 'reply') => number;
+type Link = (request: Request, direction: 'request' | 'reply', node: string) => number;
 
 class ClientClock extends FakeClock {
   /** Set when client code has run. Only then must the simulation yield so that pending promise callbacks can run. */
@@ -73,17 +74,18 @@ export class SdkSimulation {
     this.cluster.run(3_000, () => this.cluster.allReachEachOther());
   }
 
-  connect(link: Link = () => 1, options: ClientOptions = {}): Promise<Client> {
+  connect(link: Link = () => 1, options: ClientOptions = {}, wireVersion = WIRE_VERSION_MAX): Promise<Client> {
     const transport = new FakeCluster(this.#clock, { policy: this.policy });
+    for (const { name } of this.cluster.nodes) transport.wireVersions.set(name, wireVersion);
     const deliver = (delayMs: number, run: () => void): void => {
       if (delayMs < Infinity) this.#clock.setTimer(delayMs, run);
     };
     transport.script = (node, request) => {
       const { pipe, sent } = transport.received.findLast((one) => one.request === request)!;
-      deliver(link(request, 'request'), () =>
+      deliver(link(request, 'request', node), () =>
         this.cluster
           .node(node)
-          .execute(request, (reply) => deliver(link(request, 'reply'), () => pipe.answer(sent, reply))),
+          .execute(request, (reply) => deliver(link(request, 'reply', node), () => pipe.answer(sent, reply))),
       );
       return undefined;
     };

@@ -47,10 +47,12 @@ const VERSION_APART = 1 << 6;
 const EXPIRES = 1 << 7;
 /** Flag of a KEYS reply: it is a page of a scan. The pages follow all other columns. */
 const PAGE = 1 << 4;
+/** Flag of a MUTATED reply: another client has reserved the key. */
+const CONTENDED = 1 << 3;
 const EXISTED_BITS = EXISTED_KNOWN | EXISTED;
 const USED_BITS: readonly number[] = [
   PRESENT | MSGPACK | UNCHANGED | BEHIND | VERSION_APART | EXPIRES,
-  EXISTED_BITS | VERSION_APART,
+  EXISTED_BITS | CONTENDED | VERSION_APART,
   PAGE,
   HAS_VERSION | HAS_RECEIPT | EXISTED_BITS,
 ].map((bits) => bits | KIND_BITS);
@@ -113,7 +115,9 @@ function gather(reply: Reply, sparse: SparseColumns): number {
       return gatherValue(reply, sparse);
     case 'mutated':
       gatherReceipt(reply, sparse);
-      return MUTATED | versionBits(reply, sparse) | existedBits(reply.existed);
+      return (
+        MUTATED | (reply.contended === true ? CONTENDED : 0) | versionBits(reply, sparse) | existedBits(reply.existed)
+      );
     case 'keys':
       sparse.lists.push(reply);
       return KEYS;
@@ -261,7 +265,7 @@ class ReplyColumns {
       case VALUE:
         return this.#valueReply(bits);
       case MUTATED:
-        return this.#mutateReply(bits);
+        return (bits & CONTENDED) === 0 ? this.#mutateReply(bits) : { ...this.#mutateReply(bits), contended: true };
       case KEYS:
         return (bits & PAGE) === 0 ? this.#lists[this.#list++]! : this.#pages[this.#page++]!;
       default:
@@ -285,7 +289,7 @@ class ReplyColumns {
     };
   }
 
-  #mutateReply(bits: number): Reply {
+  #mutateReply(bits: number): MutateReply {
     const at = this.#answer++;
     return {
       kind: 'mutated',

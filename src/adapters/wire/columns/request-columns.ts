@@ -1,4 +1,5 @@
 /** Columnar encoding of client requests, used on SDK streams and for forwarding between nodes. */
+import type { Reservation } from '../../../core/reservation.js';
 import { LEVELS, type Level } from '../../../core/level.js';
 import type { Ballot, Micros } from '../../../core/register/ballot.js';
 import type { SeenState } from '../../../core/session/seen-state.js';
@@ -48,6 +49,11 @@ const KNOWN = 1 << 13;
  */
 const AFTER = 1 << 14;
 const KNOWN_BITS = (1 << 15) - 1;
+/** Flags: the request has a reservation. Its client ID is in the column of names, after any idempotency key. */
+const ACQUIRE = 1 << 20;
+const RELEASE = 1 << 21;
+const RESERVATION_BITS = ACQUIRE | RELEASE;
+const CLIENT_ID_LENGTH_MAX = 64;
 
 const FORMS: readonly Form[] = ['consensus', 'blind', 'latency'];
 /** Upper limit that keeps a TTL in microseconds a safe integer. */
@@ -95,24 +101,34 @@ export function writeRequests(writer: FrameWriter, requests: readonly Request[])
  * that an invalid one fails only its own request.
  */
 export function readRequests(reader: FrameReader, count: number): Request[] {
-  const bits = readUints(reader, count, KNOWN_BITS);
+  const bits = readUints(reader, count, KNOWN_BITS | RESERVATION_BITS);
   const keys = readTexts(reader, count);
   const timeouts = readUints(reader, count);
   const columns = new RequestColumns(reader, countBits(bits));
   const requests = new Array<Request>(count);
-  for (let i = 0; i < count; i += 1) requests[i] = columns.next(bits[i]!, keys[i]!, timeouts[i]!);
+  for (let i = 0; i < count; i += 1) {
+    const request = columns.next(bits[i]!, keys[i]!, timeouts[i]!);
+    requests[i] =
+      (bits[i]! & RESERVATION_BITS) === 0 ? request : { ...request, reservation: columns.reservation(bits[i]!) };
+  }
   return requests;
 }
 
 function gather(request: Request, sparse: SparseColumns): number {
-  if (request.kind === 'mutate') return gatherMutation(request, sparse);
-  if (request.kind === 'get') return gatherGet(request, sparse);
+  if (request.kind === 'mutate') return gatherMutation(request, sparse) | gatherReservation(request, sparse);
+  if (request.kind === 'get') return gatherGet(request, sparse) | gatherReservation(request, sparse);
   sparse.limits.push(Math.min(request.limit, UINT_MAX));
   sparse.ends.push(request.to);
   const bits = LIST | (request.reverse ? REVERSE : 0);
   sparse.members.push((request.kind === 'list' ? request.members : request.graceMs) ?? 0);
   if (request.kind === 'list') return bits;
   return bits | SCAN | levelBits(request.level) | (SCAN_RESULTS.indexOf(request.returns) << FORM_SHIFT);
+}
+
+function gatherReservation({ reservation }: Request, sparse: SparseColumns): number {
+  if (reservation === undefined) return 0;
+  sparse.names.push(reservation.client);
+  return reservation.action === 'acquire' ? ACQUIRE : RELEASE;
 }
 
 function gatherGet({ level, allowStale, known, after }: GetRequest, sparse: SparseColumns): number {
@@ -170,6 +186,7 @@ function countBits(bits: readonly number[]): Counts {
     const kind = word & KIND_BITS;
     if ((word & ~usedBits(word)) !== 0)
       throw new CodecError(`the request's flag bits 0x${word.toString(16)} contradict each other`);
+    if ((word & RESERVATION_BITS) !== 0) counts.names += 1;
     if (kind === LIST) counts.lists += 1;
     if ((word & KNOWN) !== 0) counts.versions += 1;
     if ((word & AFTER) !== 0) counts.seenBallots += 1;
@@ -188,10 +205,10 @@ function countBits(bits: readonly number[]): Counts {
 
 function usedBits(word: number): number {
   const level = 3 << LEVEL_SHIFT;
-  const mutation = KIND_BITS | level | (3 << FORM_SHIFT) | EXPECT_ABSENT | EXPECT_VERSION | NAMED | AFTER;
+  const mutation = KIND_BITS | level | (3 << FORM_SHIFT) | EXPECT_ABSENT | EXPECT_VERSION | NAMED | AFTER | RELEASE;
   switch (word & KIND_BITS) {
     case GET:
-      return KIND_BITS | level | STALE | KNOWN | AFTER;
+      return KIND_BITS | level | STALE | KNOWN | AFTER | ((word & ACQUIRE) === 0 ? RELEASE : ACQUIRE);
     case PUT:
       return mutation | MSGPACK | EXPIRES;
     case DELETE:
@@ -245,6 +262,12 @@ class RequestColumns {
     const name = (bits & NAMED) === 0 ? null : this.#names[this.#name++]!;
     const above = (bits & AFTER) === 0 ? undefined : this.#seenBallots[this.#seenBallot++]!;
     return { kind: 'mutate', key, level, operation: this.#operation(kind, bits), name, above, timeoutMs };
+  }
+
+  reservation(bits: number): Reservation {
+    const client = this.#names[this.#name++]!;
+    if (client.length > CLIENT_ID_LENGTH_MAX) throw new CodecError("the reservation's client ID is too long");
+    return { client, action: (bits & ACQUIRE) === 0 ? 'release' : 'acquire' };
   }
 
   #getRequest(bits: number, key: string, timeoutMs: number): GetRequest {

@@ -1,0 +1,21 @@
+/** Advisory reservations, with which clients take turns at updating a contended key (docs/updates.md). */
+
+/** How long a reservation lasts, from the start of its holder's read. */
+export const RESERVATION_MS = 1_500;
+
+/**
+ * - `acquire`: the read waits for the clients that asked earlier, and then reserves the key.
+ * - `release`: the reservation ends when this read arrives or this write succeeds.
+ */
+export type ReservationAction = 'acquire' | 'release';
+
+export interface Reservation {
+  /** A random ID that the client chose. */
+  readonly client: string;
+  readonly action: ReservationAction;
+}
+
+/** Returns the request as a node of an older release must receive it. */
+export function withoutReservation<R extends { readonly reservation?: Reservation | undefined }>(request: R): R {
+  return request.reservation === undefined ? request : { ...request, reservation: undefined };
+}

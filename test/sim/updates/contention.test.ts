@@ -1,0 +1,134 @@
+import test, { type ExecutionContext } from 'ava';
+import type { Client } from '../../../src/client/client.js';
+import type { Request } from '../../../src/core/request.js';
+import { RESERVATION_MS } from '../../../src/core/reservation.js';
+import { Ring } from '../../../src/core/ring.js';
+import { increment, SdkSimulation } from './sdk-simulation.js';
+
+const NODES = ['n1', 'n2', 'n3'];
+/** One node on each of three continents. */
+const ROUND_TRIP_MS: Record<string, number> = { 'n1,n2': 80, 'n2,n3': 120, 'n1,n3': 180 };
+const distanceMs = (from: string, to: string): number => (ROUND_TRIP_MS[[from, to].sort().join()] ?? 1) / 2;
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
+
+function scenario(title: string, body: (t: ExecutionContext, world: SdkSimulation) => Promise<void>): void {
+  test.serial(title, (t) => new SdkSimulation().run((world) => body(t, world)));
+}
+
+function keyOf(owner: string): string {
+  const ring = new Ring({ nodes: NODES, replicas: 3 });
+  return upTo(100)
+    .map(String)
+    .find((key) => ring.homeReplicas(key)[0] === owner)!;
+}
+
+/** Separates the nodes, and connects a client next to each node in `places`. */
+function acrossZones(world: SdkSimulation, places: string[]): Promise<Client[]> {
+  world.cluster.network.options.distanceMs = distanceMs;
+  return Promise.all(
+    places.map((place) =>
+      world.connect((_request, _direction, node) => distanceMs(place, node), { preferNodes: [place] }),
+    ),
+  );
+}
+
+async function fiftyOrders(t: ExecutionContext, clients: Client[], key: string, timeoutMs?: number): Promise<void> {
+  const results = await Promise.all(
+    upTo(50).map((n) => clients[n % clients.length]!.update(key, increment, { opId: `order-${n}`, timeoutMs })),
+  );
+  t.deepEqual(
+    results.map(({ value }) => value!).sort((a, b) => a - b),
+    upTo(50),
+  );
+}
+
+for (const count of [1, 5, 50]) {
+  scenario(
+    `50 updates with opIds from ${count} nearby clients succeed within the default timeout`,
+    async (t, world) => {
+      await fiftyOrders(t, await Promise.all(upTo(count).map(() => world.connect(() => 20))), 'k');
+    },
+  );
+}
+
+for (const owner of NODES) {
+  for (const places of [['n1'], ['n2'], ['n3'], NODES]) {
+    scenario(
+      `50 updates with opIds from ${places.join()} of a key at ${owner} succeed within 30 s`,
+      async (t, world) => {
+        await fiftyOrders(t, await acrossZones(world, places), keyOf(owner), 30_000);
+        t.log(world.cluster.scheduler.nowMs);
+      },
+    );
+  }
+
+  scenario(`five updates per second from each zone of a key at ${owner} all succeed`, async (t, world) => {
+    const [clients, key] = [await acrossZones(world, NODES), keyOf(owner)];
+    await Promise.all(
+      clients.flatMap((db) => upTo(75).map((n) => world.sleep(200 * n).then(() => db.update(key, increment)))),
+    );
+    t.is((await clients[0]!.get(key)).value, 225);
+  });
+}
+
+scenario('a distant client with a slow function succeeds against near clients in a closed loop', async (t, world) => {
+  const state = { isDone: false, count: 0 };
+  const loops = upTo(3).map(async () => {
+    const db = await world.connect(() => 5);
+    for (; !state.isDone; state.count += 1) await db.update('k', increment);
+  });
+  const far = await world.connect(() => 90);
+  for (let n = 0; n < 4; n += 1)
+    await far.update<number>('k', (value) => world.sleep(200).then(() => increment(value)));
+  state.isDone = true;
+  await Promise.all(loops);
+  t.true(state.count > 12);
+  t.is((await far.get('k')).value, state.count + 4);
+});
+
+/** Runs an update that loses its first attempt, and so runs `retry` under a reservation. */
+function afterConflict(db: Client, retry: () => Promise<number | undefined>): Promise<unknown> {
+  let runs = 0;
+  return db.update('k', () => (runs++ === 0 ? db.put('k', 0).then(() => 1) : retry()));
+}
+
+for (const [what, retry, limitMs] of [
+  ['changes nothing', () => Promise.resolve(undefined), 100],
+  ['throws', () => Promise.reject(new Error('sold out')), 100],
+  ['never writes', () => new Promise<never>(() => undefined), RESERVATION_MS + 100],
+] as const) {
+  scenario(
+    `a client that reserves a key and ${what} delays other updates by less than ${limitMs} ms`,
+    async (t, world) => {
+      const [holder, other, { scheduler }] = [await world.connect(), await world.connect(), world.cluster];
+      afterConflict(holder, retry).catch(() => undefined);
+      await world.sleep(100);
+      const { version } = await other.get('k', { timeoutMs: 100 });
+      await other.compareAndSet('k', 5, { expect: version!, timeoutMs: 100 });
+      const startedMs = scheduler.nowMs;
+      await afterConflict(other, () => Promise.resolve(7));
+      t.true(scheduler.nowMs - startedMs < limitMs);
+    },
+  );
+}
+
+scenario('nodes of wire version 10 receive no reservations', async (t, world) => {
+  const sent: Request[] = [];
+  const db = await world.connect((request) => Math.sign(sent.push(request)), {}, 10);
+  t.like(await afterConflict(db, () => Promise.resolve(7)), { value: 7, attempts: 2 });
+  t.true(sent.every(({ reservation }) => reservation === undefined));
+});
+
+scenario(
+  'an update does not start from a value that was overwritten before the update was called',
+  async (t, world) => {
+    const [db, other] = [await world.connect((_, way) => (way === 'reply' ? 100 : 1)), await world.connect()];
+    const first = db.update('k', increment, { opId: 'first' });
+    while (!(await other.get('k')).found) await world.sleep(5);
+    await other.put('k', 10);
+    t.like(await Promise.all([first, db.update('k', () => undefined, { opId: 'second' })]), [
+      { value: 1 },
+      { value: 10 },
+    ]);
+  },
+);
