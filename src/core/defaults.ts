@@ -80,6 +80,8 @@ export const OP_WINDOW_SIZE = 32;
  * stay in it long enough to be retried.
  */
 export const COMBINED_OPERATIONS_MAX = OP_WINDOW_SIZE / 4;
+/** How often a write that is refused as TOO_OLD starts again under a new operation ID (rule 7c). */
+export const WRITE_RESTARTS_MAX = 16;
 /** How long a write can be retried. After this time, replicas may discard its deduplication entry (rule 14). */
 export const OPERATION_LIFETIME_MS = 30_000;
 

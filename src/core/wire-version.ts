@@ -29,6 +29,8 @@ const FEATURE_VERSIONS = {
   recentChanges: 11,
   /** Nodes start to use value files. A store that has them needs a conversion before a rollback. */
   valueFiles: 11,
+  /** Replicas forward consensus writes to one coordinator, which assigns operation ids on request. */
+  writeForwarding: 11,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -33,6 +33,8 @@ export interface NodeOptions {
   readonly memoryScale?: number | undefined;
   /** How many created keys the replica remembers for scans. Only tests set it. */
   readonly createdKeysMax?: number | undefined;
+  /** False makes a replica coordinate every write that it receives. Only tests set it, to make coordinators compete. */
+  readonly forwardsWrites?: boolean | undefined;
   readonly noteCodec: MetadataCodec;
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;

@@ -1,4 +1,4 @@
-/** One cluster node. It coordinates requests for the keys that it replicates and forwards all others. */
+/** One cluster node. It admits each request, and then coordinates it or forwards it to a replica of its key. */
 import type { Ballot, Micros } from '../core/register/ballot.js';
 import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_REQUESTS_MAX, TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import { majority, type Level } from '../core/level.js';
@@ -38,6 +38,7 @@ import { wireMembership, type MembershipComponents } from './membership-wiring.j
 import { readBackupRecords } from './repair/backup-reads.js';
 import { refusalOf, SELF, type NodeClock, type Source } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
+import { WriteRouter } from './requests/write-router.js';
 import { ScanService } from './scan/scan-service.js';
 import { createNodeContext } from './create-node-context.js';
 import * as refusals from '../core/refusals.js';
@@ -59,6 +60,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #membership: MembershipComponents;
   readonly #coordinator: Coordinator;
   readonly #idempotentWrites: IdempotentWriteQueue;
+  readonly #writes: WriteRouter;
   readonly #localReads: LocalReadFastPath;
   readonly #reservations: KeyReservations;
   readonly #scans: ScanService;
@@ -119,6 +121,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     });
     this.#coordinator = new Coordinator(this.#context, this.#background.policy, this.#background);
     this.#idempotentWrites = new IdempotentWriteQueue(this.#context, this.#executeInternal);
+    this.#writes = new WriteRouter(this.#context, (pending) => this.#coordinateWrite(pending));
     this.#localReads = new LocalReadFastPath(this, this.#context, this.#background.policy, this.#admission);
     this.#scans = new ScanService({
       store,
@@ -343,9 +346,21 @@ export class Node implements Kv, NodeClock, RequestOwner {
     pending.heldBytes = bytes;
     if (!pending.homes.includes(this.id)) this.#forward(pending, source);
     else if (request.kind === 'get') this.#get(pending as PendingRequest<GetRequest>);
-    else if (request.name === null || origin === 'self')
-      this.#coordinator.mutate(pending as PendingRequest<MutateRequest>);
-    else this.#idempotentWrites.run(pending as PendingRequest<MutateRequest>, request.name);
+    else this.#routeWrite(pending as PendingRequest<MutateRequest>);
+  }
+
+  #routeWrite(pending: PendingRequest<MutateRequest>): void {
+    if (this.#options.forwardsWrites !== false && this.#writes.tryForward(pending)) this.#forwarded += 1;
+    else this.#writes.coordinate(pending);
+  }
+
+  #coordinateWrite(pending: PendingRequest<MutateRequest>): void {
+    const { request, source } = pending;
+    const { members } = this.#membership;
+    // This node can lose its vote while it waits for a forwarded write.
+    if (!members.votes) return pending.answer(refusals.notVoting(members.standing.reason));
+    if (request.name === null || source.origin === 'self') this.#coordinator.mutate(pending);
+    else this.#idempotentWrites.run(pending, request.name);
   }
 
   /** Reservations are kept by the key's first reachable replica, which also coordinates the key's writes. */

@@ -23,10 +23,10 @@ test('a node that does not replicate a key forwards the request to the primary',
   for (const id of ['n4', 'n5']) t.false(cluster.of(id).store.records.has(key));
 });
 
-test('a replica that is not the primary coordinates requests without forwarding them', (t) => {
+test('a replica that is not the primary coordinates reads without forwarding them', (t) => {
   const cluster = new TestCluster(five);
   const key = cluster.key('n1', 'n2', 'n3');
-  t.is(cluster.mutated(cluster.put('n3', key, 'v')).receipt.coordinator, 'n3');
+  t.is(cluster.value(cluster.get('n3', key)).receipt.coordinator, 'n3');
   t.is(cluster.of('n3').node.stats().forwarded, 0);
 });
 

@@ -33,6 +33,8 @@ export interface ClusterOptions {
   readonly policy?: Policy;
   readonly cacheBytesMax?: number;
   readonly transferLimits?: NodeOptions['transferLimits'];
+  /** False makes each replica coordinate the writes that it receives. */
+  readonly forwardsWrites?: boolean;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests to sample. Default: 0. */
   readonly counterfactualShare?: number;
@@ -180,6 +182,7 @@ export class TestCluster {
       counterfactualShare,
       transferLimits,
       zones,
+      forwardsWrites,
       unit = () => 0.5,
     }: ClusterOptions,
   ): Member {
@@ -205,6 +208,7 @@ export class TestCluster {
         seats: initialConfigOf({ ...cluster, zones, addresses: addressesOf(cluster.nodes) }),
       },
       isWhole: true,
+      forwardsWrites,
       onRemoved: () => undefined,
       onFatal: (error) => fatal.push(error),
       onDoubt: (doubt) => fatal.push(new Error(doubt)),

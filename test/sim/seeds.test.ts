@@ -27,9 +27,9 @@ for (const { scheduler, first } of [
   });
 }
 
-/** Runs a seed whose bug needs the schedule that it has without scanning clients. */
+/** Runs a seed whose bug needs the schedule that it has without scanning clients and forwarded writes. */
 function runWithoutScans(plan: Plan): RunResult {
-  return runPlan({ ...plan, scan: undefined });
+  return runPlan({ ...plan, scan: undefined, forwardsWrites: false });
 }
 
 test('a page that spans a policy change has no receipt from the earlier policy', (t) => {

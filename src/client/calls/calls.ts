@@ -1,5 +1,7 @@
 /** The kinds of call: read a key, change a key, scan the cluster, list a node's keys. */
 import type { Reservation } from '../../core/reservation.js';
+import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
+import { attemptsAfter } from '../../core/register/assigned-id.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { SeenState } from '../../core/session/seen-state.js';
@@ -15,9 +17,6 @@ import { Call, type AttemptChannel, type CallClass, type PageUsage } from '../ca
 import type { ClusterClock } from '../cluster-clock.js';
 import { toGetResult, toMutateResult, type GetResult, type MutateResult } from '../results.js';
 import { titleOf, type Write } from './writes.js';
-
-/** How often a write gets a new operation ID because newer writes to a hot key arrived first. These are not retries. */
-const RESTARTS_MAX = 16;
 
 const READ_CLASSES: Readonly<Record<Level, CallClass>> = { ONE: 'get ONE', QUORUM: 'get QUORUM', ALL: 'get ALL' };
 const WRITE_CLASSES: Readonly<Record<Level, CallClass>> = {
@@ -129,8 +128,15 @@ export class MutateCall extends Call {
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
     const { level, form, mutation, name, above, reservation } = this.write;
-    this.#operation ??= makeOperation(clock.mint(nowMs), form, mutation);
-    return { kind: 'mutate', key: this.key, level, operation: this.#operation, name, above, reservation, timeoutMs };
+    const operation = this.#operation ?? this.#begin(makeOperation(clock.mint(nowMs), form, mutation));
+    return { kind: 'mutate', key: this.key, level, operation, name, above, reservation, timeoutMs };
+  }
+
+  /** Keeps a new operation for retries, and returns its first attempt. */
+  #begin(operation: Operation): Operation {
+    const { first, later } = attemptsAfter(this.isNamed ? 0 : this.#restarts, operation);
+    this.#operation = later;
+    return first;
   }
 
   answer(reply: Reply): boolean {
@@ -150,7 +156,7 @@ export class MutateCall extends Call {
   }
 
   override startOver(): boolean {
-    if (this.#restarts === RESTARTS_MAX) return false;
+    if (this.#restarts === WRITE_RESTARTS_MAX) return false;
     this.#restarts += 1;
     this.tries -= 1;
     this.#operation = undefined;

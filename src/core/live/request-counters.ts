@@ -51,7 +51,7 @@ export class RequestCounters {
   /** Reads checked for staleness in the current second, by level. */
   #checked = noneChecked();
 
-  /** @param isFromClient - false for requests forwarded by a peer, which live samples leave out */
+  /** @param isFromClient - false for the node's own requests, which live samples leave out */
   add(operation: OperationKind, level: Level, reply: Reply, seconds: number, isFromClient: boolean): void {
     if (isFromClient) this.calls += 1;
     const cell = this.#cell(operation, level, reply.kind === 'error' ? reply.error.code : 'ok');

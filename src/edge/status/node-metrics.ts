@@ -70,7 +70,7 @@ function requestDurations({ requests }: NodeStats, bounds: readonly number[]): H
   return {
     kind: 'histogram',
     name: 'fulcrum_request_duration_seconds',
-    help: 'Time from receiving a request to its reply in the coordinator, by operation, level and outcome.',
+    help: 'Time from receiving a request to its reply, by operation, level and outcome.',
     bounds,
     series: requests.map(({ operation, level, outcome, count, secondsSum, buckets }) => ({
       labels: { operation, level, outcome },

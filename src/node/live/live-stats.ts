@@ -68,9 +68,13 @@ export class LiveStatsCollector implements LiveSource {
     const { origin } = pending.source;
     if (isInternalUserRequest(pending.request, origin)) return;
     const { clock, self } = this.#deps.context;
-    this.#requests.add(operation, level, reply, (clock.monotonicMs() - startedMs) / 1_000, origin === 'client');
+    // A forwarded request is counted by the node that received it first.
+    if (origin !== 'peer')
+      this.#requests.add(operation, level, reply, (clock.monotonicMs() - startedMs) / 1_000, origin === 'client');
     // A forwarded request is sampled by the node that coordinated it.
-    if (origin !== 'self' && homes.includes(self.node)) this.#counterfactuals.answered(pending, reply);
+    const isCoordinator =
+      reply.kind === 'mutated' ? reply.receipt.coordinator === self.node : homes.includes(self.node);
+    if (origin !== 'self' && isCoordinator) this.#counterfactuals.answered(pending, reply);
   }
 
   /** Counts a read at consistency level ONE that was served synchronously from this node's cache. */
@@ -81,7 +85,7 @@ export class LiveStatsCollector implements LiveSource {
 
   /** Records a request that was rejected before it was executed. */
   refused(request: GetRequest | MutateRequest, level: Level, reply: Reply, origin: Origin): void {
-    if (isInternalUserRequest(request, origin)) return;
+    if (origin === 'peer' || isInternalUserRequest(request, origin)) return;
     this.#requests.add(operationKind(request), level, reply, 0, origin === 'client');
   }
 

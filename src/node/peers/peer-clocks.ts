@@ -5,6 +5,9 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 
+/** Heartbeats per peer from which the lowest round-trip time is taken: one second under load. */
+const ROUND_TRIPS_KEPT = 10;
+
 interface Measured {
   readonly roundTripMs: number;
   readonly clockOffsetMs: number;
@@ -14,6 +17,7 @@ export class PeerClocks {
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #common = new MedianClock(CLOCK_BOUND_MS * 1_000);
+  readonly #roundTripsMs = new Map<string, readonly number[]>();
   readonly #measured = new Map<string, Measured>();
   /** Peers whose last clock offset exceeded the warning threshold. */
   readonly #off = new Set<string>();
@@ -31,6 +35,7 @@ export class PeerClocks {
     // A heartbeat that was queued behind a slow transfer says little about the peer's clock.
     if (roundTripMs < TOTAL_TIMEOUT_MS) this.#common.heard(peer, peerClock + roundTripMs * 500, physical, monotonicMs);
     this.#measured.set(peer, { roundTripMs, clockOffsetMs });
+    this.#roundTripsMs.set(peer, [...(this.#roundTripsMs.get(peer) ?? []), roundTripMs].slice(-ROUND_TRIPS_KEPT));
     // The offset is only accurate to within half the round-trip time.
     const isOff = Math.abs(clockOffsetMs) - roundTripMs / 2 > CLOCK_WARN_MS;
     if (!isOff) this.#off.delete(peer);
@@ -56,6 +61,11 @@ export class PeerClocks {
    */
   measured(peer: string): Measured | undefined {
     return this.#measured.get(peer);
+  }
+
+  /** Returns the lowest recent round-trip time, which a brief pause of either node does not raise. */
+  baseRoundTripMs(peer: string): number {
+    return Math.min(...(this.#roundTripsMs.get(peer) ?? [0]));
   }
 
   /** Returns the peer's clock minus the local clock, or 0 if the difference is within the measurement error. */

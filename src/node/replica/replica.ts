@@ -267,6 +267,11 @@ export class Replica {
     return entry?.commit === 0 ? entry.record : undefined;
   }
 
+  /** Returns the key's newest record, which may not be durable yet, if it is cached. */
+  cachedNewest(key: string): ReplicaRecord | undefined {
+    return this.#registers.cached(key, 'whole')?.record;
+  }
+
   #apply(message: PeerMessage, entry: CachedRecord, from: string): PeerReply {
     switch (message.kind) {
       case 'accept':

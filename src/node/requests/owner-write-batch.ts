@@ -6,7 +6,13 @@
 import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
 import { NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
-import type { FollowContext, FollowMessage } from '../../core/register/owner-path.js';
+import {
+  ownerBallot,
+  type FollowContext,
+  type FollowMessage,
+  type OwnerTerms,
+} from '../../core/register/owner-path.js';
+import { isLookUp } from '../../core/register/operation.js';
 import { precedentOf } from '../../core/register/register.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import type { MutateRequest, Reply } from '../../core/request.js';
@@ -41,7 +47,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     context.replica.ownerPath.beforeCommit(() => this.close());
   }
 
-  /** Adds a write to the batch. Returns false if this node does not own the key or has seen the operation before. */
+  /** Adds or refuses a write. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
     const { replica, self, timed, uncommitted } = this.context;
     const { key, homes, level, startedMs, request } = pending;
@@ -49,7 +55,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const ordersByTime = isOrderedByTime(this.context, key);
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime };
     const write = replica.ownerPath.own(key, terms, this.#context);
-    if (write === undefined) return false;
+    if (write === undefined) return this.#refuseIfTooOld(pending, terms);
     this.timed ??= timed({ homes, required: requiredReplicas(level, homes.length), startedMs });
     const { weak } = write.outcome;
     const decided = operation.mutation.expect !== null || name !== null;
@@ -68,6 +74,21 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     };
     uncommitted.add(key, row);
     this.add(row);
+    return true;
+  }
+
+  /** Refuses a late write without a prepare round, which would interrupt the owner (docs/protocol.md rule 25c). */
+  #refuseIfTooOld(pending: PendingRequest<MutateRequest>, terms: OwnerTerms): boolean {
+    const { id, mutation } = terms.operation;
+    if (pending.source.origin === 'self' || isLookUp(mutation)) return false;
+    const record = this.context.replica.cachedNewest(pending.key);
+    if (record?.state == null || ownerBallot(record, terms) === undefined) return false;
+    const { window, windowFloor } = record.state;
+    if (id.time > windowFloor || window.find(id) !== undefined) return false;
+    // This floor may not be chosen yet, and an older replica needs a chosen floor to refuse a placeholder id.
+    const { links } = this.context;
+    if (pending.homes.some((peer) => links.isUp(peer) && !links.supports(peer, 'writeForwarding'))) return false;
+    pending.answer(refusals.tooOld(windowFloor));
     return true;
   }
 

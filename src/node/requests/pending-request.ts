@@ -79,6 +79,14 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
     });
   }
 
+  /** Creates an attempt that shares this request's deadline and capacity. Its reply goes only to `done`. */
+  attempt(request: R, done: (reply: Reply) => void): PendingRequest<R> {
+    const owner: RequestOwner = { holdMore: (_, bytes) => this.holdMore(bytes), ended: (_, reply) => done(reply) };
+    const attempt = new PendingRequest(owner, request, this.level, this.homes, this.startedMs, done);
+    attempt.source = this.source;
+    return attempt;
+  }
+
   answer(reply: Reply): void {
     const done = this.#done;
     this.#done = undefined;

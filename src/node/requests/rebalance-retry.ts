@@ -2,6 +2,7 @@
  * If a request fails because a rebalance is moving its key, retries it on the key's new replicas (docs/protocol.md rule
  * 18).
  */
+import { hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { ErrorDetails } from '../../core/errors.js';
 import { majority, requiredReplicas } from '../../core/level.js';
 import { isVoterOrLeaving, MEMBERSHIP_KEY } from '../../core/ring.js';
@@ -57,8 +58,10 @@ export function whenMoved(
 export function retryAfterMove(
   { ring, clock }: CoordinatorContext,
   { request, homes, deadlineMs }: PendingRequest,
-  { retryable }: ErrorDetails,
+  { retryable, definite }: ErrorDetails,
 ): PendingRequest['request'] | undefined {
+  // A second attempt would get another id, and could apply the write twice (docs/protocol.md rule 25d).
+  if (!definite && request.kind === 'mutate' && hasUnassignedId(request.operation)) return undefined;
   const timeoutMs = deadlineMs - clock.monotonicMs();
   return retryable && timeoutMs > 0 && !ring.isAt(request.key, homes) ? { ...request, timeoutMs } : undefined;
 }

@@ -16,7 +16,8 @@ export function quorumDistanceMs(context: CoordinatorContext, homes: readonly st
   return farthest === undefined ? 0 : distanceMs(context, farthest);
 }
 
-function distanceMs({ links }: CoordinatorContext, peer: string): number {
+/** Returns the round-trip time to the peer, or 0 if the peer is near. */
+export function distanceMs({ links }: CoordinatorContext, peer: string): number {
   const roundTripMs = links.clocks.measured(peer)?.roundTripMs ?? 0;
   return Math.floor(roundTripMs / DISTANCE_STEP_MS) * DISTANCE_STEP_MS;
 }

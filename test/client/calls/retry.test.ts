@@ -269,7 +269,8 @@ test('a write that other clients overtake repeatedly gets up to 16 new operation
   const tooOld = errorReply('TOO_OLD', { floor: clock.physicalMicros(), retryable: false });
   cluster.script = (_, request) => (cluster.received.length <= 16 ? tooOld : mutated(request));
   await Promise.all([client.put(KEY, 1), clock.pass(100)]);
-  t.is(new Set(operationTimes(cluster)).size, 17);
+  const ownTimes = operationTimes(cluster).filter((time) => time !== 1);
+  t.deepEqual([ownTimes.length, new Set(ownTimes).size], [9, 9], 'every second restart leaves the ID to the node');
   cluster.script = () => tooOld;
   await Promise.all([fails(t, client.put(KEY, 1), 'TOO_OLD'), clock.pass(100)]);
   t.is(cluster.received.length, 34);

@@ -14,7 +14,8 @@ function nodeOf(client: Client, node: string): NodeMetrics {
 
 async function coordinatorOf(client: Client, key: string): Promise<string> {
   try {
-    return (await client.put(key, 'value')).receipt.coordinator;
+    // Replicas do not forward writes at ONE, so the coordinator is the node that the client chose.
+    return (await client.put(key, 'value', { level: 'ONE' })).receipt.coordinator;
   } catch (error) {
     if (error instanceof FulcrumError) return error.code;
     throw error;

@@ -20,7 +20,7 @@ test('the first write of a key takes two round trips, and the next write by the 
 });
 
 test('a write through a non-owner replica uses two-phase consensus, and the primary becomes the key owner', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'a');
   t.is(cluster.written('n3', key, 'b').receipt.rounds, 2);
@@ -88,7 +88,7 @@ test('a large value is not proposed again while replicas are still writing it to
 });
 
 test('a burst of new keys is not proposed again while replicas are still processing it', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const stores = [...cluster.members.values()].map(({ store }) => store);
   for (const store of stores) store.holdWrites = true;
   const answers = Array.from({ length: 300 }, (_, index) => cluster.put('n1', `new/${index}`, 'a'));
@@ -220,7 +220,7 @@ test('a read of a key that was never written returns a linearizable absence', (t
 });
 
 test('rejected ballots from a node whose clock is ahead do not block writes by other nodes', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.of('n3').clock.skewMs = 60_000;
   t.is(cluster.reply(cluster.put('n3', key, 'fast', { timeoutMs: 500 })).kind, 'error');

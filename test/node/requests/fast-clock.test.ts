@@ -21,7 +21,7 @@ function afterTheJump(cluster: TestCluster): readonly string[] {
 }
 
 test('keys written while a clock was an hour ahead stay available when another node dies (D26)', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const keys = afterTheJump(cluster);
   cluster.network.isolate('n2');
   for (const [index, key] of keys.entries()) {
@@ -34,7 +34,7 @@ test('keys written while a clock was an hour ahead stay available when another n
 });
 
 test('the error names the node whose clock is ahead, even with the third node down', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.of('n3').clock.skewMs = HOUR_MS;
   cluster.network.isolate('n2');

@@ -30,7 +30,7 @@ for (const [nearMs, farMs] of [
   [3, 10],
 ] as const) {
   const ownedKey = (): [TestCluster, string] => {
-    const cluster = new TestCluster();
+    const cluster = new TestCluster({ forwardsWrites: false });
     const key = cluster.key('n1');
     cluster.written('n1', key, 'first', 'ALL');
     cluster.network.delayMs = ({ from, to }) => ([from, to].includes('n1') ? farMs : nearMs);

@@ -62,6 +62,7 @@ export class SimCluster {
           cluster,
           zones: zoning?.isInitial === true ? zoning.zones : undefined,
           cacheBytesMax: plan.cacheBytesMax,
+          forwardsWrites: plan.forwardsWrites ?? plan.seed % 3 === 0,
           createdKeysMax: plan.createdKeysMax ?? plan.scan?.createdKeysMax,
           graceMs: plan.graceMs,
           scheduler,

@@ -35,6 +35,7 @@ export interface SimNodeOptions {
   readonly zones?: Zones | undefined;
   readonly cacheBytesMax: number;
   readonly createdKeysMax: number | undefined;
+  readonly forwardsWrites: boolean;
   /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
   readonly scheduler: Scheduler;
@@ -146,6 +147,7 @@ export class SimNode {
       log: SILENT,
       cacheBytesMax,
       createdKeysMax: this.#options.createdKeysMax,
+      forwardsWrites: this.#options.forwardsWrites,
       tombstoneGraceMs: graceMs,
       noteCodec,
       followCodec: replicationCodec,

@@ -16,6 +16,7 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'fast read by version': 'D2',
   'a discarded owner write confirmed by an earlier one': 'discarded writes',
   'a discarded owner write confirmed by another chain': 'other chain',
+  'a failed takeover reported as definite': 'failed takeover',
   'an unrelated newer state counted as a vote for a read repair': 'repair of a discarded write',
   'write order: an owner write under an old ballot': 'D31',
   'write order: an old value under a current ballot': 'D32',

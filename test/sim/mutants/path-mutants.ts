@@ -43,6 +43,12 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     by: '',
   },
   {
+    name: 'a failed takeover reported as definite',
+    file: 'node/requests/forwarded-write',
+    find: '|| !remote.error.definite',
+    by: '',
+  },
+  {
     name: 'a discarded owner write confirmed by another chain',
     file: 'core/register/ballot',
     find: 'later.time === earlier.time && later.incarnation === earlier.incarnation &&',

@@ -116,6 +116,8 @@ export interface Plan {
   /** Mean disk latencies and the size of a write-ahead log segment. */
   readonly disk: { readonly writeMs: number; readonly readMs: number; readonly segmentBytes: number };
   readonly cacheBytesMax: number;
+  /** Whether replicas forward writes (rule 25) instead of competing. Default: true for one seed in three. */
+  readonly forwardsWrites?: boolean;
   /** Overrides `scan.createdKeysMax`, for runs without scanning clients. */
   readonly createdKeysMax?: number;
   /** The initial offset of each node's clock from true time. */

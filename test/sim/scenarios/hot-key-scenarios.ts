@@ -1,4 +1,4 @@
-/** Scenarios in which pipelined owner writes to one key overlap other rounds (rules 6f and 9). */
+/** Scenarios in which pipelined owner writes to one key overlap other rounds (rules 6f, 9 and 25). */
 import type { DirectedScenario } from './directed-scenario.js';
 
 /** Repeats a line, with `$` replaced by 1 to `count`. */
@@ -37,6 +37,19 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
       ${repeated(50, 'a$ => ok linearizable')}
       ${repeated(50, 'b$ => ok linearizable')}
       r: get x at ALL via n2                => 10050 linearizable
+    `,
+  },
+  {
+    name: 'failed takeover',
+    title: 'a forwarded write stays unknown if its reply is lost and the local attempt fails',
+    text: `
+      forwarding on
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut n1>n2 n3>n2
+      a: put x 1 within 600ms via n2        => waiting
+      run 1s
+      a                                     => OUTCOME_UNKNOWN
+      r: get x via n1                       => 1 linearizable
     `,
   },
   {

@@ -18,6 +18,10 @@ export function replicasOf(lines: readonly string[]): number {
   return Number(settingOf('replicas', lines) ?? 3);
 }
 
+export function isForwarding(lines: readonly string[]): boolean {
+  return settingOf('forwarding', lines) === 'on';
+}
+
 function settingOf(name: string, lines: readonly string[]): string | undefined {
   return lines
     .map((line) => line.trim().split(/\s+/))

@@ -45,6 +45,7 @@ export function planOfScenario(policy: Policy, nodes: readonly string[], replica
     disk: { writeMs: 0.1, readMs: 0.1, segmentBytes: 1 },
     cacheBytesMax: 1 << 20,
     createdKeysMax: 4,
+    forwardsWrites: false,
     clockOffsetMs: {},
     faults: [],
   };

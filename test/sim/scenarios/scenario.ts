@@ -3,6 +3,7 @@
  * `=> expected outcome` and a `# comment`.
  *
  *     nodes 5, replicas 5, policy PC/EL      cluster settings (default: 3 nodes, 3 replicas)
+ *     forwarding on                          replicas forward writes (default: the `via` node coordinates them)
  *     a: put x 1 via n1 => ok linearizable   send operation `a` at QUORUM; also `get x` and `delete x`
  *     b: put x 2 if a at ALL via n2          add a condition (the version of `a`, or `absent`) and a level
  *     ... ttl 1s within 90ms minted +400ms   set the TTL, the timeout and the timestamp offset
@@ -51,6 +52,7 @@ import {
   memberChangeOf,
   milliseconds,
   nodesOf,
+  isForwarding,
   policyOf,
   replicasOf,
 } from './scenario-parser.js';
@@ -73,7 +75,7 @@ interface Asked {
  */
 export function runScenario(text: string): string {
   const lines = text.split('\n').filter((line) => line.trim() !== '');
-  const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines));
+  const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines), isForwarding(lines));
   const happened: string[] = [];
   try {
     for (const line of lines) happened.push(runLine(scenario, line));
@@ -118,13 +120,13 @@ class Scenario {
   readonly #session: SimSession;
   #isMoving = false;
 
-  constructor(policy: Policy, nodes: readonly string[], replicas: number) {
+  constructor(policy: Policy, nodes: readonly string[], replicas: number, forwardsWrites: boolean) {
     this.#policy = policy;
     this.#replicas = replicas;
     this.#key = keyOfScenario(nodes, replicas);
     this.#session = new SimSession(replicas);
     const watch = new InvariantChecker();
-    this.#cluster = new SimCluster(planOfScenario(policy, nodes, replicas), watch);
+    this.#cluster = new SimCluster({ ...planOfScenario(policy, nodes, replicas), forwardsWrites }, watch);
     watch.use((node) => this.#cluster.node(node).disk, {
       nodes,
       keys: [this.#key],
@@ -144,7 +146,7 @@ class Scenario {
     if (this.#asked.has(first)) return this.#answerOf(this.#known(first));
     if (first === 'disks') return describeDisks(this.#cluster.nodes.slice(0, this.#replicas), this.#key);
     if (first === 'members' || first === 'machines') return describePhases(this.#cluster, first);
-    if (!['policy', 'nodes', 'replicas', ''].includes(first)) this.#disturb(first, rest);
+    if (!['policy', 'nodes', 'replicas', 'forwarding', ''].includes(first)) this.#disturb(first, rest);
     return '';
   }
 

@@ -67,7 +67,10 @@ export class SdkSimulation {
       answered: ignore,
       stood: ignore,
     };
-    this.cluster = new SimCluster({ ...plan, seed, disk: { ...plan.disk, segmentBytes: 1 << 20 } }, observer);
+    this.cluster = new SimCluster(
+      { ...plan, seed, forwardsWrites: true, disk: { ...plan.disk, segmentBytes: 1 << 20 } },
+      observer,
+    );
     this.random = new Prng(seed, 'updates');
     this.#clock = new ClientClock(this.cluster.scheduler);
     for (const node of this.cluster.nodes) node.start();

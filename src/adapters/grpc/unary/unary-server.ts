@@ -36,6 +36,7 @@ import {
   type UnaryPut,
 } from './unary-messages.js';
 import { executeHidingLockQueues } from './unary-lock-queues.js';
+import { executeNewWrite } from './unary-new-write.js';
 import { afterLookup, lookupOf, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
 import { scanReplyMessage, scanRequest, type UnaryScan } from './unary-scan.js';
 
@@ -93,14 +94,19 @@ export class UnaryServer {
   }
 
   #handler(toRequest: (message: AnyMessage) => Request): UntypedHandleCall {
-    const execute: Executor<Request> = (request, caller, answer) => this.#execute(request, caller, answer);
-    return this.#handle((message, deadline) => withDeadline(toRequest(message), deadline), execute);
+    return this.#handle(
+      (message, deadline) => ({
+        request: withDeadline(toRequest(message), deadline),
+        isNew: message.operationId === '',
+      }),
+      ({ request, isNew }, caller, answer) => this.#execute(request, caller, answer, { isNew }),
+    );
   }
 
   #read(toRequest: (message: AnyMessage) => Request): UntypedHandleCall {
     return this.#handle(
       (message, deadline) => ({ request: withDeadline(toRequest(message), deadline), asJson: acceptsJson(message) }),
-      ({ request, asJson }, caller, answer) => this.#execute(request, caller, answer, asJson),
+      ({ request, asJson }, caller, answer) => this.#execute(request, caller, answer, { asJson }),
     );
   }
 
@@ -145,18 +151,20 @@ export class UnaryServer {
     };
   }
 
-  #execute(request: Request, caller: Caller, answer: Answer, asJson = false): void {
+  #execute(request: Request, caller: Caller, answer: Answer, { asJson = false, isNew = false }): void {
     const problem = requestProblem(request);
     if (problem !== undefined) throw new CodecError(problem);
-    const operationId = operationIdOf(request);
-    const done = (reply: Reply): void => {
+    const done = (reply: Reply, operationId = operationIdOf(request)): void => {
       if (reply.kind === 'error') answer(statusOf(reply, operationId));
       else if (reply.kind === 'page') answerWithPage(reply, asJson, answer);
       else if (asJson && reply.kind === 'value' && reply.encoding === 'msgpack' && reply.value !== null)
         answerAsJson(reply, reply.value, answer);
       else answer(null, replyMessage(reply, operationId), reply.kind === 'mutated' ? 0 : replyBytes(reply));
     };
-    executeHidingLockQueues(this.#kv, request, done, caller);
+    const execute: Kv['execute'] = (attempt, then) => executeHidingLockQueues(this.#kv, attempt, then, caller);
+    if (isNew && request.kind === 'mutate' && request.name === null)
+      executeNewWrite({ execute, mint: (key) => this.#minter.mint(key) }, request, done);
+    else execute(request, done);
   }
 
   #lookup(look: ResolveLookup, caller: Caller, answer: Answer): void {

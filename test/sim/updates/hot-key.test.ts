@@ -1,0 +1,18 @@
+/** SDK clients write one key from different distances (docs/protocol.md rule 25). */
+import test from 'ava';
+import { SdkSimulation } from './sdk-simulation.js';
+
+test('a distant client writes a key whose window turns over while its request travels', async (t) => {
+  await new SdkSimulation().run(async (world) => {
+    const [near, far] = [await world.connect(), await world.connect(() => 25)];
+    const state = { isDone: false };
+    const writers = Array.from({ length: 8 }, async () => {
+      while (!state.isDone) await near.put('hot', 'near');
+    });
+    await world.sleep(30);
+    await t.notThrowsAsync(far.put('hot', 'far'));
+    state.isDone = true;
+    await Promise.all(writers);
+    t.is(far.metrics().attempts, 3);
+  });
+});
