@@ -1,5 +1,6 @@
 /** The state of one SDK call and of its attempts. */
 import type { Micros } from '../core/register/ballot.js';
+import { OPERATION_LIFETIME_MS } from '../core/defaults.js';
 import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
@@ -9,6 +10,7 @@ import type { ClusterClock } from './cluster-clock.js';
 import { ListEntry } from './timer-wheel.js';
 import type { CircuitBreaker, Lease } from './resilience/circuit-breaker.js';
 import type { CallObserver } from './telemetry.js';
+import type { TrafficClass } from './resilience/fair-queue.js';
 import type { LoadScore } from './resilience/load-score.js';
 
 /**
@@ -17,11 +19,12 @@ import type { LoadScore } from './resilience/load-score.js';
  * - `throttled`: waiting for the client's rate limit.
  * - `inLine`: queued because too many calls are in flight.
  * - `refused`: dropped by load shedding; the caller gets the error after a short delay.
+ * - `paced`: waiting for a node's rate limit.
  * - `asked`: an attempt is in flight.
  * - `pausing`: backing off before a retry.
  * - `ended`: the caller has received the result or error.
  */
-type Phase = 'new' | 'throttled' | 'inLine' | 'refused' | 'asked' | 'pausing' | 'ended';
+type Phase = 'new' | 'throttled' | 'inLine' | 'refused' | 'paced' | 'asked' | 'pausing' | 'ended';
 
 /** A channel that sends attempts to one node, with the client's view of that node's health. */
 export interface AttemptChannel {
@@ -90,6 +93,13 @@ export abstract class Call extends ListEntry {
   last: Attempt | null = null;
   /** How far a slow transfer may extend the deadline. 0 if the deadline is fixed. */
   deadlineMaxMs = 0;
+  /** The timeout that starts when a wait for a rate limit ends. 0 if such a wait counts against the deadline. */
+  restartedTimeoutMs = 0;
+  traffic: TrafficClass = 'application';
+  /** Whether the call has waited for the client's or a node's rate limit. */
+  wasRateLimited = false;
+  /** Whether the call has been queued for a node's rate limit. */
+  wasPaced = false;
   /** True if the call belongs to a batch that has already started, such as a later key of `getMany`. */
   isSequel = false;
   /** Whether the call had to wait in the client's queue before it was sent. */
@@ -169,6 +179,15 @@ export abstract class Call extends ListEntry {
   /** Discards a write's operation ID, so that its retry gets a new one. Returns false if the call cannot do so. */
   startOver(): boolean {
     return false;
+  }
+
+  /** Gives the next attempt of a write a new operation ID. No earlier attempt may be unresolved. */
+  discardOperation(): void {}
+
+  /** Restarts the timeout after a wait for a rate limit. */
+  restartTimeout(nowMs: number): void {
+    this.deadlineMs = Math.max(this.deadlineMs, nowMs + this.restartedTimeoutMs);
+    if (this.deadlineMaxMs > 0) this.deadlineMaxMs = nowMs + OPERATION_LIFETIME_MS;
   }
 
   /** Returns the newest timestamp in the reply, which later writes must exceed, or 0 if it has none. */

@@ -21,6 +21,7 @@ import { LocalReadResult } from './results.js';
 import { Session } from './session/session.js';
 import type { Lease } from './lock/lease.js';
 import type { LockOptions } from './lock/lock.js';
+import { lockCalls } from './lock/lock-calls.js';
 import { Locks } from './lock/locks.js';
 import { Scanner } from './scan/scan.js';
 import { PAGE, SCAN, type Page, type PageOptions, type ScanItem, type ScanOptions } from './scan/scan-options.js';
@@ -75,7 +76,12 @@ export class Client extends KeyCalls {
         if (kind === 'unauthenticated') this.nearCache?.invalidate();
       });
     }
-    this.#locks = new Locks({ ...parts, calls: this, clusterClock: engine.nodes.clusterClock });
+    this.#locks = new Locks({
+      ...parts,
+      calls: { ...lockCalls(this.dispatch, 'lock'), watch: (options) => this.watch(options) },
+      leaseCalls: lockCalls(this.dispatch, 'lease'),
+      clusterClock: engine.nodes.clusterClock,
+    });
     this.#scanner = new Scanner(settings, { ...parts, engine });
     const { cursorSecret } = settings;
     this.#watches = new Watches({ ...parts, transport: parts.changes, engine, dispatch: this.dispatch, cursorSecret });

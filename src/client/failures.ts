@@ -208,6 +208,14 @@ export function throttledHere(call: CallSummary, reason: unknown): FulcrumError 
   return new FulcrumError(details, { cause: reason });
 }
 
+/** Returns the error for a call that got its tokens too close to its deadline. */
+export function throttledTooLong(call: CallSummary): FulcrumError {
+  const message =
+    `the ${call.title} was not sent: too little of its timeout was left after it waited for the rate limit. ` +
+    'Send it again, or raise the limit or timeoutMs';
+  return new FulcrumError({ code: 'THROTTLED', message, definite: true, retryable: true, retryAfterMs: 1 });
+}
+
 export function aboveBurst(call: CallSummary, cost: number, burst: number): FulcrumError {
   const message =
     `the ${call.title} was not sent: it costs ${cost} tokens, but the burst size of this client's throttle is ` +

@@ -3,14 +3,14 @@ import { connect, connectAdmin, type Admin, type Client, type ConnectOptions } f
 import type { NodesOptions } from '../arguments.js';
 import { locateNodes, locateStore } from './locate-cluster.js';
 
-/** Longer timeouts for bulk commands, which saturate the cluster and must tolerate queueing delays. */
-export const BULK_TIMEOUTS = { timeoutMs: 30_000, attemptTimeoutMs: 10_000 } as const;
+/** Longer timeouts for bulk commands, which saturate the cluster and must tolerate queueing and rate limits. */
+export const BULK_TIMEOUTS = { timeoutMs: 30_000, attemptTimeoutMs: 10_000, waitForRateLimit: true } as const;
 
 /** Calls `run` with a connected client and always closes the client afterwards. */
 export async function withClient<T>(
   options: NodesOptions,
   run: (client: Client) => Promise<T>,
-  settings: Pick<ConnectOptions, 'timeoutMs' | 'attemptTimeoutMs' | 'zone'> = {},
+  settings: Pick<ConnectOptions, 'timeoutMs' | 'attemptTimeoutMs' | 'waitForRateLimit' | 'zone'> = {},
 ): Promise<T> {
   const client = await connect({ ...(await locateStore(options)), ...settings });
   try {

@@ -6,6 +6,8 @@ import { StoredKeys } from './stored-keys.js';
 
 /** Maximum number of keys buffered while a batch is being written. A full buffer applies backpressure to the watch. */
 const BATCH_KEYS = 256;
+/** A TTL counts from when its write is sent. A write that took longer than this is repeated to correct the expiry. */
+const EXPIRY_DRIFT_MAX_MS = 3_000;
 
 /** Counts of completed writes. A key that changes during the copy may be counted more than once. */
 interface Written {
@@ -78,7 +80,7 @@ export class StoreCopy {
       while (this.#next.size > 0) {
         const changes = [...this.#next.values()];
         this.#next = new Map();
-        await Promise.all(changes.map((change) => this.#writeOne(change)));
+        await this.#writeBatch(changes);
         await this.parts.place.write(changes.at(-1)!.cursor);
         this.parts.tell(this.written);
       }
@@ -87,6 +89,24 @@ export class StoreCopy {
       this.#end.abort();
     }
     this.#writing = undefined;
+  }
+
+  async #writeBatch(changes: readonly WatchedChange[]): Promise<void> {
+    const startedMs = performance.now();
+    const late: WatchedChange[] = [];
+    await Promise.all(
+      changes.map(async (change) => {
+        await this.#writeOne(change);
+        if (!change.deleted && change.expiresAtMs !== undefined && performance.now() - startedMs > EXPIRY_DRIFT_MAX_MS)
+          late.push(change);
+      }),
+    );
+    // One at a time, so that these writes do not queue for a rate limit again.
+    for (const { key, value, expiresAtMs } of late)
+      await this.parts.to.put(key, value, {
+        level: 'QUORUM',
+        ttlMs: Math.max(1, Math.ceil(expiresAtMs! - Date.now())),
+      });
   }
 
   async #writeOne({ key, value, deleted, expiresAtMs }: WatchedChange): Promise<void> {

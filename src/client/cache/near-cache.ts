@@ -121,7 +121,7 @@ export class NearCache {
     if (known !== undefined && this.#mayRefresh(nowMs - known.atMs, options)) {
       this.#counters.count('refreshing');
       if (this.#pendingReadOf(key, level) === undefined) {
-        this.#startRead(key, level, known, this.#deps.dispatch.deadline({})).answer.catch(() => undefined);
+        this.#startRead(key, level, known, this.#deps.dispatch.deadline({}), 'cache').answer.catch(() => undefined);
       }
       return this.#result(key, known, 'refreshing', this.#hitReceipt(level, known), nowMs);
     }
@@ -254,7 +254,13 @@ export class NearCache {
     return flight !== undefined && clusterClock.latestMs(flight.sentMs) >= expiresAtMs ? flight : undefined;
   }
 
-  #startRead(key: string, level: Level, known: CachedValue | undefined, deadlineMs: number): PendingRead {
+  #startRead(
+    key: string,
+    level: Level,
+    known: CachedValue | undefined,
+    deadlineMs: number,
+    traffic: 'application' | 'cache' = 'application',
+  ): PendingRead {
     const { clock, dispatch } = this.#deps;
     const sentMs = clock.monotonicMs();
     const asked = { level, knownVersion: known?.version };
@@ -264,6 +270,7 @@ export class NearCache {
     this.#pendingReads.set(key, (this.#pendingReads.get(key) ?? new Set()).add(flight));
     // Register the read before sending it, because `dispatch.get` can reject synchronously.
     dispatch.get(key, asked, deadlineMs, {
+      traffic,
       resolve: (result, reply) => {
         this.#finishRead(key, flight);
         const fetched = toFetchResult(result, reply as ValueReply, known, sentMs);

@@ -11,6 +11,8 @@ import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
 import * as failures from '../failures.js';
+import type { TrafficClass } from '../resilience/fair-queue.js';
+import type { RateWaits } from './rate-waits.js';
 import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
 /** Refusals are delayed so that callers that retry in a tight loop cannot starve admitted calls of CPU time. */
@@ -21,6 +23,10 @@ const EMPTY_SLOTS_MAX = 1024;
 const NEWER_WORK_FACTOR = 2;
 /** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
 const BLOCKED_MAX = 256;
+/** The SDK's own traffic, which does not queue behind the application's calls. */
+const BACKGROUND: readonly TrafficClass[] = ['lease', 'outcome', 'lock', 'watch', 'cache'];
+/** Each class of background traffic may have this many calls in flight even if the client is at its limits. */
+const RESERVED_CALLS = 16;
 
 export interface ThrottleSettings extends ThrottleOptions {
   /** The tokens charged per byte of key and value, in addition to one token per call. */
@@ -35,6 +41,9 @@ export interface AdmissionOptions {
 }
 
 export interface AdmissionHandler {
+  readonly waits: RateWaits;
+  /** Restarts the timeout of a call that may outwait a node's rate limit, if one applies. Returns whether it did. */
+  extendIfPaced(call: Call): boolean;
   /** Called when the call is admitted and should be sent. */
   begin(call: Call): void;
   /** Called when the call joins the queue, where it may wait until its deadline. */
@@ -48,6 +57,9 @@ export interface AdmissionHandler {
 export class AdmissionQueue {
   readonly #queue: CallQueue;
   readonly #large: LargeWriteQueue;
+  readonly #background = new Map<TrafficClass, { readonly line: CallQueue; inFlight: number }>();
+  /** The background queues that may have calls. */
+  readonly #backgroundLines = new Set<CallQueue>();
   readonly #throttle: Throttle | undefined;
   /** The number of admitted calls that have not ended. */
   inFlight = 0;
@@ -69,6 +81,7 @@ export class AdmissionQueue {
   ) {
     this.#queue = new CallQueue(options.maxWaiting);
     this.#large = new LargeWriteQueue(options.maxWaiting);
+    for (const traffic of BACKGROUND) this.#background.set(traffic, { line: new CallQueue(Infinity), inFlight: 0 });
     if (options.throttle !== undefined) this.#throttle = new Throttle(options.throttle, clock);
   }
 
@@ -77,7 +90,8 @@ export class AdmissionQueue {
 
   /** The number of calls that are queued because of the rate limit or the concurrency limit. */
   get waiting(): number {
-    return this.#queue.size + this.#large.line.size + (this.#throttle?.waiting ?? 0);
+    const background = [...this.#backgroundLines].reduce((sum, { size }) => sum + size, 0);
+    return background + this.#queue.size + this.#large.line.size + (this.#throttle?.waiting ?? 0);
   }
 
   /** The total size of the large values in flight. */
@@ -107,7 +121,7 @@ export class AdmissionQueue {
   left(call: Call): void {
     if (!this.#queue.isEmpty) this.#measure(call);
     if (this.#blocked.size > 0) this.#blocked.delete(call);
-    this.inFlight -= 1;
+    this.#count(call, -1);
     this.#inFlightBytes -= call.bytes;
     if (isLarge(call)) this.#large.pace.ended(call.bytes, this.clock.monotonicMs());
     if (this.#throttle !== undefined && call.page?.hasValues === true)
@@ -131,13 +145,17 @@ export class AdmissionQueue {
       this.events.emit({ kind: 'throttle', operation: call.title, waiting: throttle.waiting });
     }
     call.phase = 'throttled';
-    const timeoutMs = Math.max(0, call.deadlineMs - this.clock.monotonicMs());
-    const options = { cost, timeoutMs, signal: call.signal ?? undefined };
-    throttle.take(options).then(
+    const { waits } = this.keeper;
+    const timeoutMs = Math.max(0, waits.latestMs(call) - this.clock.monotonicMs());
+    throttle.takeFor(call.traffic, cost, timeoutMs, call.signal ?? undefined).then(
       () => {
         if (call.phase !== 'throttled') return;
         if (this.#isClosed) this.keeper.rejectUnsent(call, failures.clientIsClosed(call));
-        else this.#pass(call);
+        else if (waits.resume(call, this.clock.monotonicMs())) this.#pass(call);
+        else {
+          throttle.refund(cost);
+          this.keeper.rejectUnsent(call, failures.throttledTooLong(call));
+        }
       },
       (reason: unknown) => {
         if (call.phase !== 'throttled') return;
@@ -159,10 +177,12 @@ export class AdmissionQueue {
   }
 
   #pass(call: Call): void {
-    const line = isLarge(call) ? this.#large.line : this.#queue;
+    const background = this.#background.get(call.traffic)?.line;
+    const line = background ?? (isLarge(call) ? this.#large.line : this.#queue);
     if (line.isEmpty && this.#hasCapacityFor(call)) return this.#begin(call);
+    if (background !== undefined) this.#backgroundLines.add(background);
     const refusal = isLarge(call) ? this.#large.refusal(call, false, this.clock.monotonicMs()) : undefined;
-    if (refusal !== undefined) this.#refuse(call, refusal);
+    if (refusal !== undefined && !this.keeper.extendIfPaced(call)) this.#refuse(call, refusal);
     else if (line.join(call)) this.keeper.wait(call);
     else this.keeper.rejectUnsent(call, failures.queueIsFull(call, line.size));
   }
@@ -177,11 +197,17 @@ export class AdmissionQueue {
   }
 
   #begin(call: Call): void {
-    this.inFlight += 1;
+    this.#count(call, 1);
     call.concurrency = this.inFlight;
     this.#inFlightBytes += call.bytes;
     if (isLarge(call)) this.#large.pace.began(call.bytes, this.clock.monotonicMs());
     this.keeper.begin(call);
+  }
+
+  #count({ traffic }: Call, change: number): void {
+    this.inFlight += change;
+    const background = this.#background.get(traffic);
+    if (background !== undefined) background.inFlight += change;
   }
 
   #measure({ last, concurrency }: Call): void {
@@ -196,6 +222,10 @@ export class AdmissionQueue {
     this.#admitting = true;
     this.#admitFrom(this.#queue);
     this.#admitFrom(this.#large.line);
+    for (const line of this.#backgroundLines) {
+      this.#admitFrom(line);
+      if (line.isEmpty) this.#backgroundLines.delete(line);
+    }
     if (this.#queue.isEmpty) this.#backlog = undefined;
     this.#admitting = false;
   }
@@ -213,7 +243,9 @@ export class AdmissionQueue {
 
   /** Decides whether to send, hold or fail the call at the front of a queue. */
   #decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
+    if (this.keeper.extendIfPaced(call)) return 'send';
     if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
+    if (this.#background.has(call.traffic)) return 'send';
     if (this.#blocked.size >= BLOCKED_MAX) return 'hold';
     if (isLarge(call)) return this.#large.refusal(call, true, nowMs) ?? 'send';
     const backlog = this.#backlog;
@@ -231,6 +263,7 @@ export class AdmissionQueue {
   #hasCapacityFor(call: Call): boolean {
     const { maxInFlight, maxInFlightBytes } = this.options;
     if (this.inFlight === 0) return true;
+    if ((this.#background.get(call.traffic)?.inFlight ?? Infinity) < RESERVED_CALLS) return true;
     if (isLarge(call) && !this.#large.hasRoom) return false;
     return this.inFlight < maxInFlight && this.#inFlightBytes + call.bytes <= maxInFlightBytes;
   }

@@ -68,7 +68,7 @@ export function runBatch<R>(
       const reject = (error: FulcrumError): void => end({ key, ok: false, result: undefined, error });
       const answer = (result: R): void => end({ key, ok: true, result, error: undefined });
       try {
-        start(index, { resolve: answer, reject, isSequel, isExtendable: transfers !== undefined });
+        start(index, { resolve: answer, reject, isSequel, isExtendable: transfers !== undefined, traffic: 'batch' });
       } catch (error) {
         if (!(error instanceof FulcrumError)) throw error;
         reject(error);

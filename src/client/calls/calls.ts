@@ -16,6 +16,7 @@ import type { ValueCodec } from '../../ports/value-codec.js';
 import { Call, type AttemptChannel, type CallClass, type PageUsage } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { toGetResult, toMutateResult, type GetResult, type MutateResult } from '../results.js';
+import type { TrafficClass } from '../resilience/fair-queue.js';
 import { titleOf, type Write } from './writes.js';
 
 const READ_CLASSES: Readonly<Record<Level, CallClass>> = { ONE: 'get ONE', QUORUM: 'get QUORUM', ALL: 'get ALL' };
@@ -34,6 +35,8 @@ export interface Waiter<R> {
   readonly isSequel?: boolean;
   /** True if a slow transfer may extend the call's deadline. */
   readonly isExtendable?: boolean;
+  /** The queue in which the call waits. Default: `application`. */
+  readonly traffic?: TrafficClass;
 }
 
 /** The parameters of a read, excluding the key. */
@@ -155,6 +158,10 @@ export class MutateCall extends Call {
     return new FulcrumError({ ...error.toJSON(), operation }, { cause: error.cause });
   }
 
+  override discardOperation(): void {
+    this.#operation = undefined;
+  }
+
   override startOver(): boolean {
     if (this.#restarts === WRITE_RESTARTS_MAX) return false;
     this.#restarts += 1;
@@ -194,6 +201,7 @@ export class ScanCall extends Call {
     private readonly waiter: Waiter<PageReply>,
   ) {
     super(anchor, deadlineMs, 0, null, 'list');
+    this.traffic = 'scan';
     this.#page = { hasValues: query.returns === 'values', limit: query.limit, reservedTokens: 0, keys: [] };
   }
 
@@ -249,6 +257,7 @@ export class ListCall extends Call {
     private readonly waiter: Waiter<KeyPage>,
   ) {
     super('', deadlineMs, 0, target, 'list');
+    this.traffic = 'scan';
   }
 
   override get title(): string {

@@ -159,8 +159,13 @@ export class Dispatch {
     return this.engine.now();
   }
 
-  #start(call: Call, { isSequel = false, isExtendable }: Waiter<never>, signal: AbortSignal | undefined): void {
+  #start(
+    call: Call,
+    { isSequel = false, isExtendable, traffic = 'application' }: Waiter<never>,
+    signal: AbortSignal | undefined,
+  ): void {
     call.isSequel = isSequel;
+    call.traffic = traffic;
     this.engine.start(call, signal, isExtendable);
   }
 

@@ -1,7 +1,7 @@
 /** Executes calls: routes and sends attempts, retries, hedges, and settles each call exactly once. */
 import type { Micros } from '../../core/register/ballot.js';
 import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
-import { FulcrumError } from '../../core/errors.js';
+import { FulcrumError, type ErrorDetails } from '../../core/errors.js';
 import { scanUnsupported } from '../../core/refusals.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
 import { withoutReservation } from '../../core/reservation.js';
@@ -32,10 +32,14 @@ import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } fr
 import { noteRefusal, Retries, type FailureReason } from './retries.js';
 import { Straggler, Stragglers, notePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
 import { CachedClock } from './cached-clock.js';
+import { Pacing } from './pacing.js';
+import { RateWaits } from './rate-waits.js';
 import { SlowTransfers } from './slow-transfers.js';
 
 export interface EngineOptions extends NodesSettings, AdmissionOptions, ObserverOptions {
   readonly attemptTimeoutMs: number;
+  readonly timeoutMs: number;
+  readonly waitForRateLimit: boolean;
   readonly lingerMs: number;
   readonly hedge: HedgeSettings;
   readonly retryBudget: RetryBudgetOptions;
@@ -47,9 +51,13 @@ export class Engine implements AttemptSink, AdmissionHandler {
   readonly nodes: NodePool;
   readonly events: Events;
   readonly transfers: SlowTransfers;
+  readonly waits = new RateWaits();
   /** The number of writes that were sent and have ended, successfully or not. */
   writesEnded = 0;
   readonly #attemptTimeoutMs: number;
+  readonly #timeoutMs: number;
+  readonly #waitsForRateLimit: boolean;
+  readonly #pacing: Pacing;
   readonly #time: ClusterClock;
   readonly #deadlines: TimerWheel<Call | Straggler>;
   readonly #admission: AdmissionQueue;
@@ -67,7 +75,18 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   constructor(options: EngineOptions, parts: EngineDeps) {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
-    this.transfers = new SlowTransfers(options.attemptTimeoutMs);
+    this.transfers = new SlowTransfers(options.attemptTimeoutMs, this.waits);
+    this.#timeoutMs = options.timeoutMs;
+    this.#waitsForRateLimit = options.waitForRateLimit;
+    this.#pacing = new Pacing({
+      clock: parts.clock,
+      random: parts.random,
+      waits: this.waits,
+      wait: (call, untilMs) =>
+        untilMs === Infinity ? this.#deadlines.cancel(call) : this.#deadlines.schedule(call, untilMs),
+      send: (call, carrier) => this.#sendPaced(call, carrier),
+      fail: (call, error) => this.#reject(call, failures.outcomeOf(call, error)),
+    });
     this.events = new Events(parts.clock);
     this.#clock = new CachedClock(parts.clock);
     this.#observers = new Observers(options, parts.clock, () => this.nodes.clusterName);
@@ -103,6 +122,12 @@ export class Engine implements AttemptSink, AdmissionHandler {
       call.deadlineMs = this.transfers.extended(call.deadlineMs);
       call.deadlineMaxMs = now + OPERATION_LIFETIME_MS;
     }
+    if (isExtendable || (this.#waitsForRateLimit && call.traffic !== 'lease' && call.traffic !== 'lock')) {
+      // The calls of a batch or page share a deadline, which the waits of earlier calls may have used up.
+      const isShared = call.traffic === 'batch' || call.traffic === 'scan';
+      if (isShared) call.deadlineMs = this.waits.extended(call.deadlineMs);
+      call.restartedTimeoutMs = isShared ? this.#timeoutMs : Math.min(call.deadlineMs - now, OPERATION_LIFETIME_MS);
+    }
     this.#observers.started(call, now);
     if (signal !== undefined) {
       if (signal.aborted) return this.rejectUnsent(call, failures.aborted(call, signal.reason));
@@ -121,6 +146,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#closed ??= new Promise<void>((resolve) => {
       this.#drained = resolve;
       this.#admission.close();
+      this.#pacing.close();
       this.#checkDrained();
     });
     return this.#closed;
@@ -132,6 +158,12 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   wait(call: Call): void {
     this.#deadlines.schedule(call, call.deadlineMs);
+  }
+
+  extendIfPaced(call: Call): boolean {
+    if (call.restartedTimeoutMs === 0 || !this.#pacing.isActive(this.now())) return false;
+    call.restartTimeout(this.now());
+    return true;
   }
 
   waited(call: Call): void {
@@ -157,7 +189,11 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   replied(attempt: Attempt, reply: Reply): void {
     const { call } = attempt;
-    const wasOut = this.#report(attempt, classifyReply(reply));
+    const outcome = classifyReply(reply);
+    const wasOut = this.#report(attempt, outcome);
+    if (outcome === 'answered') this.waits.answered(attempt, this.now());
+    if (reply.kind === 'error' && isRateLimit(reply.error)) this.#pacing.refused(attempt, reply.error, this.now());
+    else this.#pacing.accepted(attempt.carrier);
     this.transfers.replied(attempt, reply, this.now());
     if (call.phase === 'ended') return;
     if (reply.kind === 'error') return this.#refused(attempt, reply, wasOut);
@@ -184,6 +220,9 @@ export class Engine implements AttemptSink, AdmissionHandler {
   #attempt(call: Call): void {
     const now = this.now();
     const carrier = this.nodes.route(call, now);
+    // A lease renewal queues only once it is refused, because the pause may be for a far more expensive call.
+    if (carrier !== undefined && call.traffic !== 'lease' && this.#pacing.limits(carrier, now))
+      return this.#pacing.hold(call, carrier, now);
     call.tries += 1;
     if (carrier !== undefined && !call.isSupportedBy(carrier))
       return this.#reject(call, new FulcrumError(scanUnsupported().error));
@@ -232,8 +271,34 @@ export class Engine implements AttemptSink, AdmissionHandler {
       this.#retries.succeeded();
       this.#reject(call, toAnswerError(reply));
     } else if (!wasOut || hasPendingAttempt(call)) return;
+    else if (isRateLimit(error)) this.#throttled(attempt, error);
     else if (error.code === 'TOO_OLD') this.#startOver(call, new FulcrumError(error));
     else this.#retryOrFail(call, new FulcrumError(error), noteRefusal(call, error, isCutOff));
+  }
+
+  /** Handles a refusal by a node's rate limit. A read moves to a replica with capacity, and other calls wait. */
+  #throttled(attempt: Attempt, error: ErrorDetails): void {
+    const { call, carrier } = attempt;
+    const now = this.now();
+    const other = call.operation === 'get' && call.target === null ? this.nodes.routeHedge(call, now) : undefined;
+    const moves = other !== undefined && !this.#pacing.limits(other, now);
+    if (!call.wasPaced) this.#noteRetry(call, new FulcrumError(error), moves ? 0 : (error.retryAfterMs ?? 0));
+    if (!attempt.isHedge) call.tries -= 1;
+    if (call.last === attempt) call.last = attempt.previous;
+    this.#retries.ended(call);
+    if (moves) this.#sendPaced(call, other);
+    else this.#pacing.hold(call, carrier, now);
+  }
+
+  #sendPaced(call: Call, carrier: AttemptChannel | undefined): void {
+    const now = this.exactNow();
+    this.#deadlines.cancel(call);
+    // An operation ID from before the wait may be older than the history that the key's replicas keep.
+    if (call.unresolved === 0) call.discardOperation();
+    if (carrier === undefined) return this.#attempt(call);
+    if (!call.isSupportedBy(carrier)) return this.#reject(call, new FulcrumError(scanUnsupported().error));
+    call.tries += 1;
+    this.#send(call, carrier, now);
   }
 
   /**
@@ -267,7 +332,9 @@ export class Engine implements AttemptSink, AdmissionHandler {
       this.#stragglers.drop(entry);
       this.#report(entry.attempt, 'failed');
       entry.attempt.carrier.forget(entry.attempt);
-    } else if (entry.phase === 'inLine') this.rejectUnsent(entry, failures.outOfTime(entry));
+    } else if (entry.phase === 'paced') this.#pacing.expire(entry);
+    else if (entry.phase === 'inLine' && this.extendIfPaced(entry)) this.wait(entry);
+    else if (entry.phase === 'inLine') this.rejectUnsent(entry, failures.outOfTime(entry));
     else if (entry.phase === 'asked') this.#overdue(entry);
     else if (entry.phase !== 'pausing') return;
     else if (this.#retries.isDue(entry, this.now())) this.#attempt(entry);
@@ -299,7 +366,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (delayMs === undefined || waitedMs < delayMs) return;
     const carrier = this.nodes.routeHedge(call, now);
     call.hedges += 1;
-    if (carrier === undefined || !call.isSupportedBy(carrier)) return;
+    if (carrier === undefined || !call.isSupportedBy(carrier) || this.#pacing.limits(carrier, now)) return;
     if (!this.#retries.tryHedge(call, this.#admission.inFlight)) return;
     const { name: node } = carrier;
     if (this.events.isHeard) this.events.emit({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
@@ -331,6 +398,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   #finish(call: Call, error?: FulcrumError): void {
     if (call.mutates) this.writesEnded += 1;
+    if (call.phase === 'paced') this.#pacing.remove(call);
     call.phase = 'ended';
     this.#observers.ended(call, error, this.now());
     this.#deadlines.cancel(call);
@@ -376,4 +444,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#drained();
     this.#drained = undefined;
   }
+}
+
+function isRateLimit({ code, definite, retryable }: ErrorDetails): boolean {
+  return code === 'THROTTLED' && definite && retryable;
 }

@@ -48,6 +48,11 @@ export interface ClientOptions {
    */
   readonly throttle?: ThrottleOption | undefined;
   /**
+   * Whether reads and writes wait for `throttle` and the nodes' rate limits beyond `timeoutMs`, which then restarts when
+   * the call is sent. Suits bulk jobs. Default: false; only batches, scans and watches with the default timeout do so.
+   */
+  readonly waitForRateLimit?: boolean | undefined;
+  /**
    * Hedged requests: a call that is slower than the recent p99 (clamped to 10–500 ms) is also sent to a second node,
    * and the first reply wins. Default: reads only. `{ writes: true }` also hedges writes, which are still applied at
    * most once but may contend with each other. Hedges count against the retry budget.
@@ -225,6 +230,7 @@ export const CLIENT: OptionNames<ClientOptions> = {
   discover: true,
   cursorSecret: true,
   throttle: true,
+  waitForRateLimit: true,
   hedge: true,
   retryBudget: true,
   breaker: true,

@@ -65,6 +65,7 @@ export class ResolveCall extends Call {
     private readonly waiter: { resolve(found: MutateResult | FulcrumError): void; reject(error: FulcrumError): void },
   ) {
     super(key, deadlineMs, key.length, null, level === 'ALL' ? 'write ALL' : 'write QUORUM');
+    this.traffic = 'outcome';
   }
 
   /** Always true, because looking up a write's outcome is safe to repeat, like a write with an idempotency key. */

@@ -7,9 +7,8 @@ import { pauseBefore } from '../failures.js';
 import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resilience/retry-budget.js';
 
 /**
- * Why an attempt failed. `refused`, `paced` and `nobody` are retried after a delay, the others immediately.
+ * Why an attempt failed. `refused` and `nobody` are retried after a delay, the others immediately.
  * - `refused`: the node returned an error.
- * - `paced`: the node's rate limit refused a page of a scan.
  * - `cutOff`: the node could not reach a majority.
  * - `elsewhere`: the connection was lost after the attempt was sent.
  * - `late`: the attempt timed out.
@@ -17,7 +16,7 @@ import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resili
  * - `nobody`: no node was available.
  * - `owed`: the call has been waiting for the retry budget.
  */
-export type FailureReason = 'refused' | 'paced' | 'cutOff' | 'elsewhere' | 'late' | 'unsent' | 'nobody' | 'owed';
+export type FailureReason = 'refused' | 'cutOff' | 'elsewhere' | 'late' | 'unsent' | 'nobody' | 'owed';
 
 /**
  * The least remaining time for which a retry is sent. A later retry would probably time out in flight, leaving a
@@ -94,15 +93,10 @@ export class Retries {
 
 /**
  * Classifies a refused attempt. A refusal from a node that is shutting down does not use up an attempt: the node is
- * about to close the connection, and behind a load balancer the next connection reaches another node. Neither does a
- * rate limit's refusal of a page, because a long scan meets it on every page.
+ * about to close the connection, and behind a load balancer the next connection reaches another node.
  */
-export function noteRefusal(call: Call, { code, reason }: ErrorDetails, isCutOff: boolean): FailureReason {
+export function noteRefusal(call: Call, { reason }: ErrorDetails, isCutOff: boolean): FailureReason {
   if (isCutOff) return 'cutOff';
-  if (code === 'THROTTLED' && call.page !== null) {
-    call.tries -= 1;
-    return 'paced';
-  }
   if (reason !== 'stopping' || call.target !== null) return 'refused';
   call.tries -= 1;
   return 'nobody';
@@ -114,15 +108,17 @@ function causeOf(why: FailureReason, waits: boolean): RetryCause {
 }
 
 function isImmediate(why: FailureReason): boolean {
-  return why !== 'refused' && why !== 'paced' && why !== 'nobody';
+  return why !== 'refused' && why !== 'nobody';
 }
 
 /**
- * Returns whether a retry is exempt from the budget. It is if the failed attempt caused no work: it was not sent, the
- * node had no quorum, or it paced a scan. The first retry after a lost connection is also exempt, because all calls on
+ * Returns whether a retry is exempt from the budget. It is if the failed attempt caused no work: it was not sent, or
+ * the node had no quorum. The first retry after a lost connection is also exempt, because all calls on
  * the connection fail together and the budget would cover only a few.
+ * Lease renewals and outcome lookups are exempt, so that the application's failures cannot use up their retries.
  */
-function isFree({ tries }: Call, why: FailureReason): boolean {
+function isFree({ tries, traffic }: Call, why: FailureReason): boolean {
+  if (why !== 'owed' && (traffic === 'lease' || traffic === 'outcome')) return true;
   if (why === 'elsewhere') return tries === 1;
-  return why === 'unsent' || why === 'nobody' || why === 'cutOff' || why === 'paced';
+  return why === 'unsent' || why === 'nobody' || why === 'cutOff';
 }

@@ -61,15 +61,17 @@ export interface Settings extends EngineOptions {
 
 /** Validates the client options and fills in the defaults. Throws INVALID_ARGUMENT. */
 export function settingsOf(options: ClientOptions, given: readonly SeedNode[]): Settings {
-  const { name = CLIENT_NAME_DEFAULT, discover = true } = options;
+  const { name = CLIENT_NAME_DEFAULT, discover = true, waitForRateLimit = false } = options;
   if (given.length === 0) refuse('a client needs the address of at least one node');
   for (const { address } of given) checkAddress(address);
   if (typeof name !== 'string' || name.length === 0 || name.length > NODE_NAME_LENGTH_MAX) {
     refuse(`name must be a string of 1 to ${NODE_NAME_LENGTH_MAX} characters`);
   }
   if (typeof discover !== 'boolean') refuse('discover must be true or false');
+  if (typeof waitForRateLimit !== 'boolean') refuse('waitForRateLimit must be true or false');
   return {
     given,
+    waitForRateLimit,
     discover,
     name,
     nearCache: options.nearCache === undefined ? undefined : cacheSettingsOf(options.nearCache),

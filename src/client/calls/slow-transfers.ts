@@ -3,6 +3,7 @@ import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
 import type { Reply } from '../../core/request.js';
 import { isPending, type Attempt, type AttemptChannel, type Call } from '../call.js';
+import type { RateWaits } from './rate-waits.js';
 
 /** A reply that takes less time than this says nothing about the link. */
 const SLOW_MS = 250;
@@ -15,7 +16,10 @@ export class SlowTransfers {
   /** The last progress of a slow transfer on any connection. */
   #progressMs = -Infinity;
 
-  constructor(private readonly attemptTimeoutMs: number) {}
+  constructor(
+    private readonly attemptTimeoutMs: number,
+    private readonly waits: RateWaits,
+  ) {}
 
   replied({ call, carrier, sentMs }: Attempt, reply: Reply, nowMs: number): void {
     if (nowMs - sentMs < SLOW_MS || reply.kind === 'error') return;
@@ -24,9 +28,9 @@ export class SlowTransfers {
     this.#progressMs = Math.max(this.#progressMs, this.#progressOf(carrier));
   }
 
-  /** Returns a default deadline, restarted at the last progress. */
+  /** Returns a default deadline, restarted at the last progress over a slow link or under a rate limit. */
   extended(deadlineMs: number): number {
-    return Math.max(deadlineMs, this.#progressMs + TOTAL_TIMEOUT_MS);
+    return Math.max(this.waits.extended(deadlineMs), this.#progressMs + TOTAL_TIMEOUT_MS);
   }
 
   /**

@@ -37,7 +37,7 @@ interface Replacement {
 
 /** Replaces a holder's own record. Returns the new version, or undefined if the record is no longer the holder's. */
 export async function replaceOwn(
-  { calls }: LockContext,
+  { leaseCalls: calls }: LockContext,
   { key, own, version, next, timeoutMs }: Replacement,
 ): Promise<string | undefined> {
   try {

@@ -6,7 +6,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { checkKey, refuse, signalOf } from '../calls/settings.js';
 import type { ClusterClock } from '../cluster-clock.js';
-import type { KeyCalls } from '../key-calls.js';
+import type { LockCalls } from './lock-calls.js';
 import type { Watcher } from '../watch/watcher.js';
 import type { WatchOptions } from '../watch/watch-options.js';
 import type { Warn } from '../../core/warnings.js';
@@ -21,7 +21,9 @@ export interface LockOptions {
 }
 
 export interface LockContext {
-  readonly calls: Pick<KeyCalls, 'get' | 'compareAndSet' | 'delete'> & { watch(options: WatchOptions): Watcher };
+  readonly calls: LockCalls & { watch(options: WatchOptions): Watcher };
+  /** The calls that renew and release a held lock. */
+  readonly leaseCalls: LockCalls;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly random: Random;

@@ -4,7 +4,7 @@ import { FulcrumError } from '../../core/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { checked } from '../../core/limits/numeric-options.js';
 import { checkOptions, type OptionNames } from '../../core/option-names.js';
-import { emptyRing, link, unlink, ListEntry } from '../timer-wheel.js';
+import { FairEntry, FairQueue, type TrafficClass } from './fair-queue.js';
 import { TOKEN_BUCKET, TokenBucket, type TokenBucketOptions } from '../../core/limits/token-bucket.js';
 
 export interface ThrottleOptions extends TokenBucketOptions {
@@ -30,14 +30,15 @@ export type ThrottleClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
 /** The longest timer delay. Node and browsers fire longer timers immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-class Waiter extends ListEntry {
+class Waiter extends FairEntry {
   constructor(
-    readonly cost: number,
+    traffic: TrafficClass,
+    cost: number,
     readonly deadlineMs: number,
     readonly resolve: () => void,
     readonly reject: (reason: unknown) => void,
   ) {
-    super();
+    super(traffic, cost);
   }
 
   /** Cancels the deadline timer and removes the abort listener. */
@@ -62,10 +63,7 @@ export class Throttle {
   readonly #clock: ThrottleClock;
   readonly #bucket: TokenBucket;
   readonly #maxWaiting: number;
-  /** The waiting callers, oldest first. */
-  readonly #queue = emptyRing();
-  #waiting = 0;
-  #queuedCost = 0;
+  readonly #queue = new FairQueue<Waiter>();
   /** Fires when the first waiter's tokens are available. */
   #timer: Timer | undefined;
 
@@ -76,7 +74,7 @@ export class Throttle {
   }
 
   get waiting(): number {
-    return this.#waiting;
+    return this.#queue.size;
   }
 
   /** The capacity of the bucket, which is also the highest allowed cost. */
@@ -87,7 +85,7 @@ export class Throttle {
   /** Takes `cost` tokens without waiting. Returns false if there are too few or other callers are waiting. */
   tryTake(cost = 1): boolean {
     this.#check(cost);
-    return this.#waiting === 0 && this.#bucket.tryTake(cost, this.#clock.monotonicMs()).granted;
+    return this.waiting === 0 && this.#bucket.tryTake(cost, this.#clock.monotonicMs()).granted;
   }
 
   /**
@@ -100,24 +98,29 @@ export class Throttle {
     checkOptions('take', options, TAKE);
     const { cost = 1, signal } = options;
     const timeoutMs = checked('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS, { least: 0, most: TIMER_MS_MAX });
+    await this.takeFor('application', cost, timeoutMs, signal);
+  }
+
+  /** Internal: like `take`, but waits in the queue of one class of traffic. The classes share the rate fairly. */
+  async takeFor(traffic: TrafficClass, cost: number, timeoutMs: number, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     if (this.tryTake(cost)) return;
-    const nowMs = this.#clock.monotonicMs();
-    const waitMs = this.#waitMs(cost, nowMs);
+    const waitMs = this.#waitMs({ traffic, cost }, this.#clock.monotonicMs());
     if (waitMs > timeoutMs) throw this.#tooLate(waitMs);
-    if (this.#waiting >= this.#maxWaiting) throw this.#tooMany(waitMs);
-    await this.#wait(cost, timeoutMs, signal);
+    const maxWaiting = Math.max(this.#maxWaiting, traffic === 'application' ? 0 : THROTTLE_WAITING_MAX);
+    if (this.#queue.sizeOf(traffic) >= maxWaiting) throw this.#tooMany(waitMs);
+    await this.#wait(traffic, cost, Math.min(timeoutMs, TIMER_MS_MAX), signal);
   }
 
   /** Internal: returns tokens that were taken but not needed. A negative number takes further tokens. */
   refund(tokens: number): void {
     this.#bucket.charge(-tokens);
-    if (this.#waiting > 0) this.#serve();
+    if (this.waiting > 0) this.#serve();
   }
 
   /** Rejects all waiters with `reason` and cancels all timers. */
   stop(reason: Error): void {
-    for (let waiter = this.#first; waiter !== undefined; waiter = this.#first) {
+    for (let waiter = this.#queue.first; waiter !== undefined; waiter = this.#queue.first) {
       this.#leave(waiter);
       waiter.reject(reason);
     }
@@ -125,14 +128,9 @@ export class Throttle {
     this.#timer = undefined;
   }
 
-  get #first(): Waiter | undefined {
-    const { after } = this.#queue;
-    return after === this.#queue ? undefined : (after as Waiter);
-  }
-
-  #wait(cost: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+  #wait(traffic: TrafficClass, cost: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
-      const waiter = new Waiter(cost, this.#clock.monotonicMs() + timeoutMs, resolve, reject);
+      const waiter = new Waiter(traffic, cost, this.#clock.monotonicMs() + timeoutMs, resolve, reject);
       const abandon = (): void => this.#giveUp(waiter, signal!.reason);
       const deadline = this.#clock.setTimer(timeoutMs, () => this.#expire(waiter));
       signal?.addEventListener('abort', abandon);
@@ -140,10 +138,8 @@ export class Throttle {
         deadline.cancel();
         signal?.removeEventListener('abort', abandon);
       };
-      link(waiter, this.#queue);
-      this.#waiting += 1;
-      this.#queuedCost += cost;
-      if (this.#waiting === 1) this.#serve();
+      this.#queue.add(waiter);
+      if (this.#queue.first === waiter) this.#serve();
     });
   }
 
@@ -152,10 +148,10 @@ export class Throttle {
     this.#timer?.cancel();
     this.#timer = undefined;
     const nowMs = this.#clock.monotonicMs();
-    for (let waiter = this.#first; waiter !== undefined; waiter = this.#first) {
+    for (let waiter = this.#queue.first; waiter !== undefined; waiter = this.#queue.first) {
       if (nowMs > waiter.deadlineMs) {
         this.#leave(waiter);
-        waiter.reject(this.#tooLate(this.#waitMs(waiter.cost, nowMs)));
+        waiter.reject(this.#tooLate(this.#waitMs(waiter, nowMs)));
         continue;
       }
       const taken = this.#bucket.tryTake(waiter.cost, nowMs);
@@ -163,7 +159,8 @@ export class Throttle {
         this.#timer = this.#clock.setTimer(taken.retryAfterMs, this.#serve);
         return;
       }
-      this.#leave(waiter);
+      this.#queue.shift();
+      waiter.unwatch();
       waiter.resolve();
     }
   };
@@ -171,7 +168,7 @@ export class Throttle {
   /** Handles a waiter's deadline. Serves the queue first, in case its tokens have just become available. */
   #expire(waiter: Waiter): void {
     this.#serve();
-    if (waiter.before !== null) this.#giveUp(waiter, this.#tooLate(this.#waitMs(waiter.cost, waiter.deadlineMs)));
+    if (waiter.before !== null) this.#giveUp(waiter, this.#tooLate(this.#waitMs(waiter, waiter.deadlineMs)));
   }
 
   /** Rejects a waiter, then serves the queue, because the next waiters may need fewer tokens. */
@@ -183,15 +180,12 @@ export class Throttle {
 
   #leave(waiter: Waiter): void {
     waiter.unwatch();
-    unlink(waiter);
-    this.#waiting -= 1;
-    // Reset to exactly 0 when the queue is empty, so that floating-point errors do not accumulate.
-    this.#queuedCost = this.#waiting === 0 ? 0 : this.#queuedCost - waiter.cost;
+    this.#queue.delete(waiter);
   }
 
-  /** Returns how many milliseconds a request for `cost` tokens would wait at the end of the queue. */
-  #waitMs(cost: number, nowMs: number): number {
-    return this.#bucket.waitMs(this.#queuedCost + cost, nowMs);
+  /** Returns the shortest wait, in milliseconds, for `cost` tokens at the end of the class's queue. */
+  #waitMs({ traffic, cost }: Pick<FairEntry, 'traffic' | 'cost'>, nowMs: number): number {
+    return this.#bucket.waitMs(this.#queue.costOf(traffic) + cost, nowMs);
   }
 
   #check(cost: number): void {
@@ -206,7 +200,7 @@ export class Throttle {
   }
 
   #tooMany(waitMs: number): FulcrumError {
-    return this.#throttled(`${this.#waiting} calls are already waiting, the limit set by maxWaiting`, waitMs);
+    return this.#throttled(`${this.waiting} calls are already waiting, the limit set by maxWaiting`, waitMs);
   }
 
   #throttled(reason: string, retryAfterMs: number): FulcrumError {

@@ -120,7 +120,9 @@ class PageReader {
     const codecs = keys.map(() => new RecordingCodec(codec));
     const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
     const entries = await runBatch<GetResult>(keys, (index, waiter) => {
-      engine.start(new GetCall(keys[index]!, deadlineMs, read, codecs[index]!, waiter), signal, isExtendable);
+      const call = new GetCall(keys[index]!, deadlineMs, read, codecs[index]!, waiter);
+      call.traffic = 'batch';
+      engine.start(call, signal, isExtendable);
     });
     return entries.map((entry, index) => {
       if (!entry.ok) throw entry.error;

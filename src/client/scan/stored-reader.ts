@@ -7,11 +7,15 @@ import type { PageDeps } from './page-plan.js';
 interface ReadBounds {
   readonly level: Level;
   readonly deadlineMs: number;
+  readonly isExtendable?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Returns a function that reads the stored bytes of a key on behalf of a listing. */
-export function storedReader({ engine, codec }: PageDeps, { level, deadlineMs, signal }: ReadBounds): ReadStored {
+export function storedReader(
+  { engine, codec }: PageDeps,
+  { level, deadlineMs, isExtendable, signal }: ReadBounds,
+): ReadStored {
   const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
   const undecoded = { encode: (value: unknown) => codec.encode(value), decode: () => undefined };
   return (key) =>
@@ -20,6 +24,7 @@ export function storedReader({ engine, codec }: PageDeps, { level, deadlineMs, s
         resolve: (_, reply) => resolve(reply as ValueReply),
         reject,
       });
-      engine.start(call, signal);
+      call.traffic = 'scan';
+      engine.start(call, signal, isExtendable);
     });
 }

@@ -47,6 +47,7 @@ export class SharedReads {
       this.dispatch.get(key, { level: 'QUORUM' }, this.dispatch.deadline({}), {
         resolve: (_, reply) => resolve(reply as ValueReply),
         reject,
+        traffic: 'watch',
         isExtendable: this.dispatch.hasDefaultTimeout({}),
       });
     });
