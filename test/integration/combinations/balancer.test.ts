@@ -1,0 +1,19 @@
+/** Clients reach different nodes through `fulcrum balance`, and all of them write to one key meanwhile. */
+import { startCluster } from '../../../cluster/index.js';
+import { RunningCli } from '../cli/run-cli.js';
+import { testCondition } from './suite.js';
+
+const LISTENING = /"event":"listening".*?"address":"([^"]+)"/;
+
+testCondition({
+  async setUp(onEnd) {
+    const cluster = await startCluster();
+    onEnd(() => cluster.stop());
+    const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file, '--json']);
+    onEnd(() => balancer.child.kill('SIGKILL'));
+    await balancer.waitForOutput(LISTENING);
+    return { nodes: [LISTENING.exec(balancer.out)![1]!], discover: false };
+  },
+  load: (client) => client.put('load', 1, { timeoutMs: 30_000 }),
+  callers: 2,
+});
