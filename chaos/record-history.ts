@@ -31,6 +31,7 @@ const callersOf = new WeakMap<HistoryEvent[], number>();
 /**
  * Returns a client that records every value it reads or writes: single calls, batches, updates, locks, scans, pages,
  * watches, sessions, collections and the near cache. Write distinct values, so that a checker can tell writes apart.
+ * An increment is recorded as a put with a version and no value.
  *
  * @throws INVALID_ARGUMENT if an option is unknown.
  * @example

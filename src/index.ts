@@ -53,7 +53,7 @@ export type {
   StalenessEstimate,
   Traffic,
 } from './core/live/live-sample.js';
-export type { GetResult, MutateResult } from './client/results.js';
+export type { GetResult, IncrementResult, MutateResult } from './client/results.js';
 export type { Entry } from './client/calls/batch.js';
 export type { PutEntry } from './client/calls/put-entry.js';
 export type { ClientEvent, ClientListener } from './client/events.js';
@@ -87,6 +87,7 @@ export type {
   CreateOptions,
   DeleteOptions,
   GetOptions,
+  IncrementOptions,
   HedgeOption,
   MutateOptions,
   NearCacheOptions,

@@ -4,7 +4,7 @@
  * One exception: after CONDITION_FAILED, an `eventual` read may return an earlier attempt of the same operation from a
  * replica that accepted it alone and has not yet learned the majority's decision.
  */
-import { describe, isMutation, type Operation } from './operation.js';
+import { describe, isMutation, mayHaveComputed, type Operation } from './operation.js';
 import { verdictByKey, type Verdict } from './verdict.js';
 
 export function checkDefiniteFailures(operations: readonly Operation[]): Verdict {
@@ -12,7 +12,10 @@ export function checkDefiniteFailures(operations: readonly Operation[]): Verdict
     const failed = ofKey.filter((one) => isMutation(one) && one.outcome === 'fail');
     const reads = ofKey.filter((one) => one.kind === 'get' && one.outcome === 'ok');
     const violations = failed.flatMap((one) => {
-      const read = reads.find((shown) => shows(shown, one));
+      const read = reads.find(
+        (shown) =>
+          shows(shown, one) && (shown.writer !== undefined || !ofKey.some((other) => mayHaveComputed(other, shown))),
+      );
       if (read === undefined || ofKey.some((other) => other !== one && mayExplain(other, one))) return [];
       const explanation = `${describe(read)} returned a write that definitely failed: ${describe(one)}`;
       return [{ explanation, operations: [one, read] }];

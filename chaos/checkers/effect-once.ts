@@ -8,6 +8,7 @@ import {
   isFailedCondition,
   isLinearizable,
   isMutation,
+  mayHaveComputed,
   type Operation,
 } from './operation.js';
 import { verdictByKey, type Finding, type Verdict } from './verdict.js';
@@ -60,7 +61,7 @@ function comebacks(ofKey: readonly Operation[]): Finding['violations'] {
     const first = firstSeen.get(read.value!)!;
     if (written.get(read.value!) !== 1) return [];
     const between = overwrites.find((one) => one.value !== read.value && first.end < one.start && one.end < read.start);
-    if (between === undefined) return [];
+    if (between === undefined || ofKey.some((one) => mayHaveComputed(one, read))) return [];
     const explanation = `${describe(read)}: the value was overwritten by ${describe(between)} and came back`;
     return [{ explanation, operations: [first, between, read] }];
   });

@@ -138,6 +138,12 @@ export function writtenValue(operation: Operation): string | null | undefined {
   return operation.kind === 'delete' ? null : operation.value;
 }
 
+/** Whether `write` has no recorded value, as with an increment, and may have created the version that `read` found. */
+export function mayHaveComputed(write: Operation, read: Operation): boolean {
+  if (!mayHaveApplied(write) || writtenValue(write) !== undefined || write.start > read.end) return false;
+  return write.version === undefined || read.version === undefined || write.version === read.version;
+}
+
 export function byKey(operations: readonly Operation[]): Map<string, Operation[]> {
   return groupBy(operations, ({ key }) => key);
 }

@@ -12,7 +12,10 @@ const KINDS = { get: 'get', put: 'put', compareAndSet: 'cas', create: 'create', 
 
 type KeyCall = (key: string, ...args: readonly unknown[]) => Promise<GetResult | MutateResult>;
 
-export function recordedKeyCalls(target: Client | Session, writer: HistoryWriter): Record<string, KeyCall> {
+export function recordedKeyCalls(
+  target: Client | Session,
+  writer: HistoryWriter,
+): Record<string, KeyCall | Client['increment']> {
   const calls = Object.entries(KINDS).map(([name, kind]): [string, KeyCall] => [
     name,
     async (key, ...args) => {
@@ -35,7 +38,23 @@ export function recordedKeyCalls(target: Client | Session, writer: HistoryWriter
       }
     },
   ]);
-  return Object.fromEntries(calls);
+  return { ...Object.fromEntries(calls), increment: recordedIncrement(target, writer) };
+}
+
+/** Records an increment as a put whose value is unknown. The checkers identify the write by its version. */
+function recordedIncrement(target: Client | Session, writer: HistoryWriter): Client['increment'] {
+  return async (key, by, options) => {
+    const { opId, ttlMs = Infinity } = options ?? {};
+    const begun = writer.begin(key, 'put', invokeFieldsOf({ opId, ttlMs, keepExpiry: ttlMs === Infinity }));
+    try {
+      const result = await target.increment(key, by, options);
+      begun.succeeded({ ...result, existed: undefined });
+      return result;
+    } catch (error) {
+      begun.failed(error);
+      throw error;
+    }
+  };
 }
 
 /** Wraps `getMany` and `putMany` to record one operation per key. Argument validation is left to the client. */

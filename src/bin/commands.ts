@@ -13,6 +13,7 @@ export const COMMANDS: readonly ListedCommand[] = [
     ['put [options] <key> [value]', 'store a value under a key', () => import('./commands/put.js')],
     ['get [options] <key>', "print a key's value", () => import('./commands/get.js')],
     ['del [options] <key>', 'delete a key, if it exists', () => import('./commands/del.js')],
+    ['increment [options] <key> [by]', 'add to a counter', () => import('./commands/increment.js')],
     ['scan [options] [prefix]', 'list keys and values in key order', () => import('./commands/scan.js')],
     ['watch [options] [prefix]', 'print changes as they happen', () => import('./commands/watch.js')],
   ]),

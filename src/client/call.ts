@@ -40,6 +40,8 @@ export interface AttemptChannel {
   readonly progressMs: number;
   /** False if the node runs a release without cluster-wide scans, or is another kind of database. */
   readonly coordinatesScans: boolean;
+  /** False if the node runs a release without increments. */
+  readonly supportsIncrements: boolean;
   /** False if the node runs a release without reservations, or is another kind of database. */
   readonly keepsReservations: boolean;
   readonly breaker: CircuitBreaker;

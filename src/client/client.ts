@@ -208,7 +208,13 @@ export class Client extends KeyCalls {
     const asked: SessionOptions = typeof options === 'string' ? { token: options } : options;
     checkOptions('session', asked, SESSION);
     const { cursorSecret } = this.#settings;
-    return new Session(asked, { ...this.#deps, cursorSecret, engine: this.#engine, dispatch: this.dispatch });
+    return new Session(asked, {
+      ...this.#deps,
+      incrementer: this.incrementer,
+      cursorSecret,
+      engine: this.#engine,
+      dispatch: this.dispatch,
+    });
   }
 
   /**

@@ -10,6 +10,7 @@ import {
 } from '../core/errors.js';
 import { causeOnly, withoutNestedClaim } from '../core/nested-failure.js';
 import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
+import { incrementUnsupported, scanUnsupported } from '../core/refusals.js';
 
 /** The fields of a call that determine its error. */
 interface CallSummary {
@@ -115,6 +116,11 @@ export function unreached(message: string, cause: Error | undefined): FulcrumErr
   const isUnknown = isAuthFailure(cause);
   const code = isUnknown ? 'UNAUTHENTICATED' : 'UNAVAILABLE';
   return new FulcrumError({ code, message, definite: true, retryable: !isUnknown }, { cause });
+}
+
+/** Returns the error for a scan or an increment that only an older node could receive. */
+export function unsupported(call: CallSummary): FulcrumError {
+  return outcomeOf(call, new FulcrumError((call.mutates ? incrementUnsupported() : scanUnsupported()).error));
 }
 
 export function wrongAnswer(call: CallSummary, node: string, kind: string): FulcrumError {

@@ -16,6 +16,7 @@ import {
   type CreateOptions,
   type DeleteOptions,
   type GetOptions,
+  type IncrementOptions,
   type PutManyOptions,
   type PutOptions,
   type UpdateOptions,
@@ -23,13 +24,14 @@ import {
 import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
 import { checkKey, type Settings } from './calls/settings.js';
 import { UNCONDITIONAL, expectationOf, optionalExpectation } from './calls/writes.js';
-import type { GetResult, MutateResult } from './results.js';
+import type { GetResult, IncrementResult, MutateResult } from './results.js';
 import { resolveOpId } from './update/idempotent-update.js';
 import type { UpdateContext } from './update/key-requests.js';
 import type { Change, UpdateResult } from './update/types.js';
 import { Updater } from './update/updater.js';
 import type { Warn } from '../core/warnings.js';
 import type { PutEntry } from './calls/put-entry.js';
+import { Incrementer } from './increment/incrementer.js';
 
 const NO_OPTIONS: GetOptions = Object.freeze({});
 
@@ -37,6 +39,7 @@ export abstract class KeyCalls {
   protected readonly dispatch: Dispatch;
   readonly #engine: Engine;
   protected readonly updater: Updater;
+  protected readonly incrementer: Incrementer;
   readonly #seal: CursorSigner;
 
   protected constructor(
@@ -47,6 +50,7 @@ export abstract class KeyCalls {
     this.#engine = engine;
     this.dispatch = new Dispatch(settings, engine, parts.codec, parts.warn);
     this.updater = new Updater(settings, { ...parts, dispatch: this.dispatch });
+    this.incrementer = new Incrementer({ dispatch: this.dispatch, updater: this.updater, codec: parts.codec });
     this.#seal = parts.seal;
   }
 
@@ -154,6 +158,20 @@ export abstract class KeyCalls {
     options: UpdateOptions = NO_OPTIONS,
   ): Promise<UpdateResult<T>> {
     return this.updater.run(key, change, options);
+  }
+
+  /**
+   * Adds a whole number, which may be negative, to a counter and returns the new value. A key without a value counts as
+   * 0. The key's owner does the addition, so concurrent increments do not conflict. The call needs a majority under
+   * every policy.
+   *
+   * @throws CONDITION_FAILED if the result would be below `min` or above `max`. Nothing is written.
+   * @throws INVALID_ARGUMENT if the value or the result is not a safe integer. The errors of {@link put} also apply.
+   * @example
+   * const { value } = await client.increment('stock/7', -1, { min: 0, opId: 'order-123' });
+   */
+  increment(key: string, by = 1, options: IncrementOptions = NO_OPTIONS): Promise<IncrementResult> {
+    return this.incrementer.run(key, by, options);
   }
 
   /**

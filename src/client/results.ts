@@ -6,6 +6,7 @@ import { FulcrumError, invalidArgument } from '../core/errors.js';
 import { isFound, type ErrorReply, type MutateReply, type ValueReply } from '../core/request.js';
 import { formatVersion } from '../core/register/version.js';
 import type { ValueCodec } from '../ports/value-codec.js';
+import { callerError } from '../core/refusals.js';
 
 export interface GetResult<T = unknown> {
   readonly key: string;
@@ -29,6 +30,14 @@ export interface MutateResult {
   /** The opaque version that this write created. */
   readonly version: string;
   readonly receipt: Receipt;
+}
+
+export interface IncrementResult extends Omit<MutateResult, 'existed'> {
+  /**
+   * The value right after this increment, also if the call repeats an `opId`. NaN only for a repeated `opId` whose value
+   * a node older than 0.3.0 did not record (docs/counters.md).
+   */
+  readonly value: number;
 }
 
 export function toGetResult(key: string, reply: ValueReply, codec: ValueCodec): GetResult | FulcrumError {
@@ -77,7 +86,9 @@ export function toMutateResult(key: string, reply: MutateReply): MutateResult {
 }
 
 /** Converts a final error reply. For CONDITION_FAILED, adds the key's current version and the receipt. */
-export function toAnswerError({ error, version, existed, receipt, serverMicros = 0 }: ErrorReply): FulcrumError {
+export function toAnswerError(reply: ErrorReply): FulcrumError {
+  const { version, existed, receipt, serverMicros = 0 } = reply;
+  const error = callerError(reply);
   if (error.code !== 'CONDITION_FAILED' || version === undefined) return new FulcrumError(error);
   const text = version.time === 0 ? undefined : formatVersion(version);
   const currentVersion = existed === false || text === undefined ? 'absent' : text;

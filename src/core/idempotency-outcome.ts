@@ -2,10 +2,15 @@
 import type { RecordedOutcome } from './idempotency-record.js';
 import * as refusals from './refusals.js';
 import { NO_BALLOT } from './register/ballot.js';
-import type { Reply } from './request.js';
+import { withCounter, type Reply } from './request.js';
 
 /** Returns the outcome to store in the idempotency record, or undefined if the reply is not final. */
 export function outcomeToRecord(reply: Reply): RecordedOutcome | undefined {
+  const outcome = finalOutcome(reply);
+  return outcome && withCounter(outcome, 'counter' in reply ? reply.counter : undefined);
+}
+
+function finalOutcome(reply: Reply): RecordedOutcome | undefined {
   if (reply.kind === 'mutated') {
     const { existed, version, receipt, accepted } = reply;
     return { applied: true, existed, version, guarantee: receipt.guarantee, accepted };

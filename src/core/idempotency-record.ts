@@ -8,6 +8,7 @@ import { GUARANTEES, type Guarantee } from './receipt.js';
 import type { Expectation, Mutation } from './register/operation.js';
 import { SHARED_STATE_BYTES_MAX, slabAllocator } from './register/slab-allocator.js';
 import type { Version } from './register/version.js';
+import type { CounterResult } from './register/counter.js';
 
 /** Keys with this prefix are reserved for the cluster's metadata; clients may not use them. */
 export const RESERVED_PREFIX = '\u0000';
@@ -20,6 +21,8 @@ export interface RecordedOutcome {
   readonly applied: boolean;
   /** Whether the key had a value before the write; null if unknown. */
   readonly existed: boolean | null;
+  /** The result of an increment. */
+  readonly counter?: CounterResult | undefined;
   readonly version: Version;
   /** The consistency guarantee of the original reply. The reply to a retry never reports a stronger one. */
   readonly guarantee: Guarantee;

@@ -8,6 +8,7 @@ import type { Skew } from './register/seen-ballots.js';
 import type { ReceiptShape } from './receipt.js';
 import type { ErrorReply, Reply } from './request.js';
 import type { Version } from './register/version.js';
+import type { CounterFailure } from './register/counter.js';
 
 export interface Shortfall {
   readonly level: Level;
@@ -254,6 +255,36 @@ export function scanUnsupported(): ErrorReply {
     'CONDITION_FAILED',
     'a node of the cluster runs a release that cannot serve a cluster-wide scan. Nothing was read; finish the upgrade',
   );
+}
+
+const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, string]>> = {
+  'below-min': ['CONDITION_FAILED', 'the increment would leave the value below min. Nothing was changed'],
+  'above-max': ['CONDITION_FAILED', 'the increment would leave the value above max. Nothing was changed'],
+  'not-integer': [
+    'INVALID_ARGUMENT',
+    "the key's value is not an integer. Nothing was changed; put an integer, or delete the key",
+  ],
+  overflow: [
+    'INVALID_ARGUMENT',
+    `the increment would overflow: a counter must stay within ±${Number.MAX_SAFE_INTEGER}. Nothing was changed; use update with a bigint for larger values`,
+  ],
+};
+
+export function counterError(failure: CounterFailure): ErrorDetails {
+  return never(...COUNTER_PROBLEMS[failure]).error;
+}
+
+/** Returns the error for the caller. Between nodes and the SDK, every refused increment is a failed condition. */
+export function callerError({ error, counter }: ErrorReply): ErrorDetails {
+  return typeof counter === 'string' ? counterError(counter) : error;
+}
+
+/** The SDK compares this text exactly before it falls back to compare-and-set, so it must not change. */
+export const INCREMENT_UNSUPPORTED =
+  'no reachable replica of this key runs a release that supports increments. Nothing was done; finish the upgrade, or use compare-and-set';
+
+export function incrementUnsupported(): ErrorReply {
+  return never('UNAVAILABLE', INCREMENT_UNSUPPORTED);
 }
 
 export function notReplica(): ErrorReply {

@@ -13,6 +13,7 @@ import type { ReceiptShape } from './receipt.js';
 import type { Reservation } from './reservation.js';
 import type { State, ValueEncoding } from './register/state.js';
 import type { Version } from './register/version.js';
+import type { CounterResult } from './register/counter.js';
 
 export type Request = GetRequest | MutateRequest | ListRequest | ScanRequest;
 
@@ -94,6 +95,15 @@ export function isRangeRequest(request: Request): request is ListRequest | ScanR
   return request.kind === 'list' || request.kind === 'scan';
 }
 
+export function isIncrement(request: Request): boolean {
+  return request.kind === 'mutate' && request.operation.mutation.kind === 'increment';
+}
+
+/** Adds the result of an increment, if there is one, to a reply or an outcome. */
+export function withCounter<T extends object>(target: T, counter: CounterResult | undefined): T {
+  return counter === undefined ? target : { ...target, counter };
+}
+
 /** Returns the approximate size of a request's key and value. */
 export function sizeOf(request: GetRequest | MutateRequest): number {
   if (request.kind === 'get') return request.key.length;
@@ -137,6 +147,8 @@ export interface MutateReply {
   readonly accepted: Ballot;
   /** Whether the key had a value before. Null for a last-writer-wins write, which does not check. */
   readonly existed: boolean | null;
+  /** The result of an increment. */
+  readonly counter?: CounterResult | undefined;
   readonly receipt: ReceiptShape;
   readonly serverMicros: number;
 }
@@ -165,6 +177,8 @@ export interface ErrorReply {
   readonly version?: Version | undefined;
   /** CONDITION_FAILED: whether the key has a value. */
   readonly existed?: boolean | undefined;
+  /** The result of an increment. */
+  readonly counter?: CounterResult | undefined;
   /**
    * For CONDITION_FAILED: reports which replicas were read to check the condition, and with what consistency guarantee.
    */

@@ -3,7 +3,7 @@
 type Options = Readonly<Record<string, unknown>>;
 
 const READS = new Set(['get', 'getMany', 'nearCache.get', 'resolve', 'scan', 'page', 'watch']);
-const WRITES = new Set(['put', 'putMany', 'create', 'compareAndSet', 'delete', 'update', 'lock']);
+const WRITES = new Set(['put', 'putMany', 'create', 'compareAndSet', 'delete', 'update', 'increment', 'lock']);
 
 const DATA_CALL_OPTIONS = new Set([
   ...['level', 'timeoutMs', 'signal', 'allowStale', 'knownVersion', 'maxAgeMs'],

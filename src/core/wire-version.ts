@@ -31,6 +31,8 @@ const FEATURE_VERSIONS = {
   valueFiles: 11,
   /** Replicas forward consensus writes to one coordinator, which assigns operation ids on request. */
   writeForwarding: 11,
+  /** A request can be an increment, and a reply can carry its result. */
+  increments: 11,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -43,6 +43,7 @@ import { ScanService } from './scan/scan-service.js';
 import { createNodeContext } from './create-node-context.js';
 import * as refusals from '../core/refusals.js';
 import type { NodeOptions } from './node-options.js';
+import { visibleReply } from './requests/increment-support.js';
 
 const NO_USER_REGISTRY: UserListVersion = { isKnown: true, epoch: 0, heard: () => undefined };
 
@@ -396,7 +397,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       const later = reply.error.definite ? done : (next: Reply): void => done(refusals.afterMove(next));
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
     }
-    done(this.#reservations.answered(pending, reply));
+    done(this.#reservations.answered(pending, visibleReply(this.#context, pending, reply)));
     this.live.answered(pending, reply);
   }
 

@@ -86,14 +86,14 @@ export class FakeKv implements Kv {
     const { mutation, id } = operation;
     const existed = this.stored.has(key);
     const version = versionOf(id, 0);
-    if (mutation.kind === 'delete') this.stored.delete(key);
+    if (mutation.kind !== 'put') this.stored.delete(key);
     else this.stored.set(key, { value: mutation.value, encoding: mutation.encoding, version, accepted: id });
     return {
       kind: 'mutated',
       version,
       accepted: id,
       existed,
-      receipt: receiptOf(mutation.kind, level),
+      receipt: receiptOf(mutation.kind === 'delete' ? 'delete' : 'put', level),
       serverMicros: 250,
     };
   }

@@ -107,7 +107,12 @@ export class LaggingReplicas {
   }
 
   #mutated(operation: Operation, accepted: Ballot, { version }: State, superseded: boolean): Reply {
-    const receipt = { ...RECEIPT, operation: operation.mutation.kind, level: 'ONE', superseded } as const;
+    const receipt = {
+      ...RECEIPT,
+      operation: operation.mutation.kind === 'delete' ? ('delete' as const) : ('put' as const),
+      level: 'ONE',
+      superseded,
+    } as const;
     return { kind: 'mutated', version, accepted, existed: null, receipt, serverMicros: 1 };
   }
 

@@ -12,10 +12,10 @@ import {
 } from '../../core/idempotency-record.js';
 import { outcomeToRecord, refusalAsUnknown } from '../../core/idempotency-outcome.js';
 import type { BallotGenerator } from '../../core/register/hlc.js';
-import { isLookUp, makeOperation, type Expectation } from '../../core/register/operation.js';
+import { isLookUp, makeOperation, receiptOperation, type Expectation } from '../../core/register/operation.js';
 import { NO_VERSION, type Version } from '../../core/register/version.js';
 import * as refusals from '../../core/refusals.js';
-import type { ErrorReply, MutateRequest, Reply } from '../../core/request.js';
+import { withCounter, type ErrorReply, type MutateRequest, type Reply } from '../../core/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Receipts } from './receipts.js';
 import type { KeyRows } from './key-rows.js';
@@ -137,10 +137,10 @@ export class IdempotentWrite {
     return rows.mutate({ kind: 'mutate', key: this.#key, level: 'QUORUM', operation, name: null, timeoutMs });
   }
 
-  #recorded({ applied, existed, version, accepted, guarantee }: RecordedOutcome): Reply {
+  #recorded({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
     const { level, operation, timeoutMs } = this.request;
     const receipt = this.parts.receipts.of({
-      operation: operation.mutation.kind,
+      operation: receiptOperation(operation.mutation),
       level: level ?? 'QUORUM',
       guarantee,
       isTransaction: true,
@@ -149,7 +149,7 @@ export class IdempotentWrite {
       replayed: true,
     });
     const serverMicros = Math.round((timeoutMs - this.#leftMs) * 1_000);
-    const found = { version, accepted, receipt, serverMicros };
+    const found = withCounter({ version, accepted, receipt, serverMicros }, counter);
     return applied
       ? { kind: 'mutated', existed, ...found }
       : refusals.conditionFailed({ existed: existed === true, ...found });

@@ -78,7 +78,7 @@ export class KeyIndex {
     const { clock } = this.parts;
     const endMs = clock.monotonicMs() + request.timeoutMs;
     const reply = await write();
-    if (reply.kind !== 'mutated' || request.operation.mutation.kind !== 'put') return reply;
+    if (reply.kind !== 'mutated' || request.operation.mutation.kind === 'delete') return reply;
     try {
       await this.add(request.key, level, endMs - clock.monotonicMs());
       return reply;

@@ -13,6 +13,7 @@ import { LwtQueue } from './lwt-queue.js';
 import { acceptedAt, revisionOf, secondsToKeep, stateCell, type StoredRow } from './rows.js';
 import { WRITE } from './schema.js';
 import { RequestContext } from './request-context.js';
+import { receiptOperation } from '../../core/register/operation.js';
 
 export class KeyRows {
   readonly #turns = new LwtQueue();
@@ -66,7 +67,7 @@ export class KeyRows {
     const kept = secondsToKeep(state, operation.id.time);
     await work.run(WRITE, [kept, BigInt(accepted.time), stateCell(state), revisionOf(operation), key]);
     const guarantee = work.level === 'ONE' ? 'eventual' : 'quorum';
-    const receipt = this.parts.receipts.of({ ...work.receiptFields(operation.mutation.kind), guarantee });
+    const receipt = this.parts.receipts.of({ ...work.receiptFields(receiptOperation(operation.mutation)), guarantee });
     const { serverMicros } = work;
     return { kind: 'mutated', version: state.version, accepted, existed: null, receipt, serverMicros };
   }

@@ -13,9 +13,9 @@ import type { Guarantee } from '../../core/receipt.js';
 import * as refusals from '../../core/refusals.js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { applyOperations, type Decided } from '../../core/register/mutation.js';
-import { isLookUp } from '../../core/register/operation.js';
+import { isLookUp, receiptOperation } from '../../core/register/operation.js';
 import { State } from '../../core/register/state.js';
-import type { MutateRequest, Reply } from '../../core/request.js';
+import { isIncrement, withCounter, type MutateRequest, type Reply } from '../../core/request.js';
 import type { Policy } from '../../core/policy.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
@@ -116,6 +116,8 @@ export class LwtWrite {
    */
   #mustRecord({ state }: StoredRow, now: Micros): boolean {
     const { name, operation } = this.request;
+    // An increment names no version, so a duplicate could succeed once the value is within the bounds again.
+    if (isIncrement(this.request)) return true;
     return name !== null || isLookUp(operation.mutation) || state?.isExpired(now) === true;
   }
 
@@ -168,21 +170,26 @@ export class LwtWrite {
     return acceptedAt(before.accepted.time + 1);
   }
 
-  async #answer({ kind, version, existed, weak, replayed }: Decided, accepted: Ballot): Promise<Reply> {
+  async #answer({ kind, version, existed, weak, replayed, counter }: Decided, accepted: Ballot): Promise<Reply> {
     const { work, request, parts } = this;
     const shortfall = work.level === 'ALL' ? await this.#replicateToAll() : undefined;
     if (shortfall !== undefined)
-      return kind === 'applied' ? refusals.levelNotMet(shortfall, version) : refusals.unavailable(shortfall);
+      return kind === 'applied'
+        ? withCounter(refusals.levelNotMet(shortfall, version), counter)
+        : refusals.unavailable(shortfall);
     const guarantee: Guarantee = weak ? 'quorum' : 'linearizable';
     const facts = {
-      ...work.receiptFields(request.operation.mutation.kind),
+      ...work.receiptFields(receiptOperation(request.operation.mutation)),
       guarantee,
       isTransaction: true,
       replayed,
       afterLatencyWrite: weak,
     };
     const { serverMicros } = work;
-    const answer = { version, existed, accepted, receipt: parts.receipts.of(facts), serverMicros };
+    const answer = withCounter(
+      { version, existed, accepted, receipt: parts.receipts.of(facts), serverMicros },
+      counter,
+    );
     return kind === 'applied' ? { kind: 'mutated', ...answer } : refusals.conditionFailed(answer);
   }
 

@@ -192,7 +192,7 @@ export class NearCache {
     return {
       resolve: (result, reply) => {
         const { superseded, replayed } = (reply as MutateReply).receipt;
-        if (this.#wrote(key, writing) && !superseded && !replayed && isExpiryKnown) {
+        if (this.#wrote(key, writing) && !superseded && !replayed && isExpiryKnown && mutation.kind !== 'increment') {
           this.#values.set(key, { ...contentOf(mutation), version: result.version, atMs: startedMs, expiresAtMs });
         }
         waiter.resolve(result, reply);

@@ -7,7 +7,7 @@ import { FulcrumError } from '../../core/errors.js';
 import type { SeenState } from '../../core/session/seen-state.js';
 import type { KeyPage, KeyRange } from '../../core/scan/key-range.js';
 import { majority, requiredReplicas, type Level } from '../../core/level.js';
-import { makeOperation, type Operation } from '../../core/register/operation.js';
+import { makeOperation, readsState, type Operation } from '../../core/register/operation.js';
 import { formatHandle } from '../../core/register/operation-id.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
 import type { MutateReply, PageReply, Reply, Request, ScanRequest, ValueReply } from '../../core/request.js';
@@ -128,6 +128,10 @@ export class MutateCall extends Call {
     return this.write.level;
   }
 
+  override isSupportedBy(carrier: AttemptChannel): boolean {
+    return this.write.mutation.kind !== 'increment' || carrier.supportsIncrements;
+  }
+
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
     const { level, form, mutation, name, above, reservation } = this.write;
@@ -179,7 +183,7 @@ export class MutateCall extends Call {
   required(replicas: number, policy: Policy): number {
     const { level, mutation, name } = this.write;
     if (!servesWithoutMajority(policy)) return requiredReplicas(level, replicas);
-    return mutation.expect === null && name === null ? 1 : majority(replicas);
+    return !readsState(mutation) && name === null ? 1 : majority(replicas);
   }
 }
 

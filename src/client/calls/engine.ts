@@ -2,7 +2,6 @@
 import type { Micros } from '../../core/register/ballot.js';
 import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
 import { FulcrumError, type ErrorDetails } from '../../core/errors.js';
-import { scanUnsupported } from '../../core/refusals.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
 import { withoutReservation } from '../../core/reservation.js';
 import { Aborts } from './aborts.js';
@@ -224,8 +223,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (carrier !== undefined && call.traffic !== 'lease' && this.#pacing.limits(carrier, now))
       return this.#pacing.hold(call, carrier, now);
     call.tries += 1;
-    if (carrier !== undefined && !call.isSupportedBy(carrier))
-      return this.#reject(call, new FulcrumError(scanUnsupported().error));
+    if (carrier !== undefined && !call.isSupportedBy(carrier)) return this.#reject(call, failures.unsupported(call));
     if (carrier !== undefined) return void this.#send(call, carrier, now);
     const refusal = this.nodes.refusal(call, now);
     // A new call fails fast on open breakers. A call that has already started waits for them until its deadline.

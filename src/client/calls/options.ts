@@ -179,6 +179,15 @@ export interface DeleteOptions extends MutateOptions {
   readonly expect?: string | undefined;
 }
 
+export interface IncrementOptions extends MutateOptions {
+  /** The time to live in milliseconds, if this call creates the counter. An existing counter keeps its expiry. */
+  readonly ttlMs?: number | undefined;
+  /** The lowest allowed result. Default: no bound. */
+  readonly min?: number | undefined;
+  /** The highest allowed result. Default: no bound. */
+  readonly max?: number | undefined;
+}
+
 export interface SessionOptions {
   /** The `token` of a session to resume. */
   readonly token?: string | undefined;
@@ -207,6 +216,7 @@ export const PUT_MANY: OptionNames<PutManyOptions> = { ...CALL, ttlMs: true };
 export const COMPARE_AND_SET: OptionNames<CompareAndSetOptions> = { ...PUT, expect: true, keepExpiry: true };
 export const DELETE: OptionNames<DeleteOptions> = { ...MUTATE, expect: true };
 export const UPDATE: OptionNames<UpdateOptions> = { ...MUTATE, attempts: true, ttlMs: true };
+export const INCREMENT: OptionNames<IncrementOptions> = { ...PUT, min: true, max: true };
 export const SESSION: OptionNames<SessionOptions> = { token: true, keysMax: true };
 
 export const NEAR_CACHE: OptionNames<NearCacheOptions> = {

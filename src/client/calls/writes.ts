@@ -4,7 +4,7 @@ import type { Ballot } from '../../core/register/ballot.js';
 import { idempotencyKeyProblem } from '../../core/idempotency-record.js';
 import type { Level } from '../../core/level.js';
 import { isTtl } from '../../core/limits.js';
-import { KEEP_EXPIRY, type Expectation, type Form, type Mutation } from '../../core/register/operation.js';
+import { KEEP_EXPIRY, readsState, type Expectation, type Form, type Mutation } from '../../core/register/operation.js';
 import { formOf, type Policy } from '../../core/policy.js';
 import { parseVersion, type Version } from '../../core/register/version.js';
 import { refuse } from './settings.js';
@@ -49,7 +49,7 @@ export function writeOf(
   defaults: Defaults,
 ): Write {
   const name = opId === undefined ? null : checkName(opId);
-  if (mutation.expect === null && name === null) {
+  if (!readsState(mutation) && name === null) {
     const chosen = level ?? defaults.level;
     return { mutation, level: chosen, form: formOf(defaults.policy, chosen), name, above };
   }
@@ -59,7 +59,9 @@ export function writeOf(
 /** Returns the level of a call that needs a majority. Throws INVALID_ARGUMENT if the call requests ONE. */
 export function majorityLevel(asked: Level | undefined, usual: Level): Level {
   if (asked === 'ONE') {
-    refuse('conditional writes, writes with an opId and updates need a majority: use level QUORUM or ALL, not ONE');
+    refuse(
+      'increments, conditional writes, writes with an opId and updates need a majority: use level QUORUM or ALL, not ONE',
+    );
   }
   return asked ?? (usual === 'ONE' ? 'QUORUM' : usual);
 }

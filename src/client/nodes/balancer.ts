@@ -74,6 +74,19 @@ export class Balancer {
    */
   pick(call: Call, homes: readonly NodeChannel[], all: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     if (call.mutates) this.#written.add(call.key, nowMs);
+    const picked = this.#pickUsable(call, homes, all, nowMs);
+    if (picked === undefined || !call.mutates || call.isSupportedBy(picked)) return picked;
+    // During a rolling upgrade, another node may understand the write.
+    const supports = (node: NodeChannel): boolean => call.isSupportedBy(node);
+    return this.#pickUsable(call, homes.filter(supports), all.filter(supports), nowMs) ?? picked;
+  }
+
+  #pickUsable(
+    call: Call,
+    homes: readonly NodeChannel[],
+    all: readonly NodeChannel[],
+    nowMs: number,
+  ): NodeChannel | undefined {
     const home = this.pickHome(call, homes, nowMs);
     if (home !== undefined) return home;
     let asked: NodeChannel | undefined;

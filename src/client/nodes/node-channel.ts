@@ -63,6 +63,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   progressMs = -Infinity;
   keepsReservations = false;
   coordinatesScans = false;
+  supportsIncrements = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
   isPassedOver = false;
   /** The state reported in the last `connection` event. */
@@ -224,6 +225,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.problem = undefined;
     this.keepsReservations = supportsFeature('reservations', hello.wireVersion ?? 0);
     this.coordinatesScans = supportsFeature('rangeReads', hello.wireVersion ?? 0);
+    // A back end without a wire version runs in this process, and applies operations with this release's code.
+    this.supportsIncrements = supportsFeature('increments', hello.wireVersion ?? Infinity);
     this.#open = true;
     this.#failures = 0;
     this.breaker.heard(exchange.receivedMs);

@@ -7,6 +7,7 @@ import type {
   CreateOptions,
   DeleteOptions,
   GetOptions,
+  IncrementOptions,
   PutOptions,
 } from '../calls/options.js';
 import { refuse, checkKey } from '../calls/settings.js';
@@ -18,12 +19,14 @@ import { checkOptions } from '../../core/option-names.js';
 import { supersededReceipt } from '../../core/receipt.js';
 import type { MutateReply, Reply, ValueReply } from '../../core/request.js';
 import type { Waiter } from '../calls/calls.js';
-import type { GetResult, MutateResult } from '../results.js';
+import type { GetResult, IncrementResult, MutateResult } from '../results.js';
 import { SessionRead, type SessionReadDeps } from './session-read.js';
 import { UNCONDITIONAL, expectationOf, optionalExpectation, type WriteConditions } from '../calls/writes.js';
+import type { Incrementer } from '../increment/incrementer.js';
 
 interface SessionDeps extends SessionReadDeps {
   readonly seal: CursorSigner;
+  readonly incrementer: Incrementer;
   readonly cursorSecret: string | undefined;
 }
 
@@ -120,6 +123,25 @@ export class Session {
       const deadlineMs = dispatch.deadline(options);
       dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, waiter, this.#seen(key));
     });
+  }
+
+  /** Like `client.increment`. Later reads in this session return this value or a newer one. */
+  async increment(key: string, by = 1, options: IncrementOptions = {}): Promise<IncrementResult> {
+    this.#checkCapacity(key);
+    const { incrementer, engine } = this.#deps;
+    const write: { stands?: boolean } = {};
+    const result = await incrementer.run(key, by, options, {
+      above: this.#seen(key),
+      onReply: (reply) => {
+        write.stands = this.#seenVersions.wrote(key, false, reply, engine.nodes.ring.homeReplicas(key).length);
+      },
+    });
+    // The fallback reports no ballot, so a read supplies one. A failed read must not fail an applied increment.
+    write.stands ??= await this.get(key, { level: 'QUORUM', signal: options.signal }).then(
+      () => true,
+      () => false,
+    );
+    return write.stands ? result : { ...result, receipt: supersededReceipt(result.receipt) };
   }
 
   /** Stops tracking the key, so its next read may return an older state. */

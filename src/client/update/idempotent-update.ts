@@ -26,7 +26,7 @@ import { earlierOutcomeUnknown, hasCode, opIdUnavailable } from './update-errors
  * Returns the auxiliary key used to track idempotent updates of `key`. It starts with `key`, so the same prefix
  * permissions apply.
  */
-function markerKey(key: string): string {
+export function markerKey(key: string): string {
   return `${key}\0`;
 }
 

@@ -4,6 +4,8 @@ import { expiryOf, isLookUp, KEEP_EXPIRY, type Mutation, type Operation } from '
 import { State, type StateFields } from './state.js';
 import { OpWindow, type WindowEntry } from './op-window.js';
 import { sameVersion, versionOf, type Version } from './version.js';
+import { addTo, type CounterResult, type Increment } from './counter.js';
+import { counterEntry, recordedCounter } from './counter-entry.js';
 
 export type Outcome =
   | {
@@ -21,6 +23,8 @@ export type Outcome =
       readonly replayed: boolean;
       /** True for an LWW write that was skipped because a later operation was already applied. */
       readonly superseded?: boolean;
+      /** The result of an increment. */
+      readonly counter?: CounterResult | undefined;
     }
   /** The operation id was already used with a different payload. */
   | { readonly kind: 'op-mismatch' }
@@ -112,7 +116,9 @@ function recall(draft: Draft, op: Operation): Outcome | undefined {
   if (entry !== undefined) {
     if (entry.fingerprint !== op.fingerprint && !isLookUp(op.mutation)) return { kind: 'op-mismatch' };
     const { applied, version, existed, weak } = entry;
-    return { kind: applied ? 'applied' : 'mismatch', version, existed, weak, replayed: true };
+    const outcome: Decided = { kind: applied ? 'applied' : 'mismatch', version, existed, weak, replayed: true };
+    const counter = op.mutation.kind === 'put' ? undefined : recordedCounter(draft.window, entry);
+    return counter === undefined ? outcome : { ...outcome, counter };
   }
   return op.id.time <= draft.windowFloor ? { kind: 'too-old', floor: draft.windowFloor } : undefined;
 }
@@ -137,6 +143,7 @@ function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyC
     draft.expiresAt = 0;
     draft.version = version;
   }
+  if (op.mutation.kind === 'increment') return applyIncrement(draft, op, op.mutation, version, context);
   const existed = draft.value !== null;
   const applied = holds(draft, op.mutation);
   const weak = draft.weak;
@@ -150,6 +157,40 @@ function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyC
   }
   record(draft, op, { applied, existed, weak }, context);
   return { kind: applied ? 'applied' : 'mismatch', version: draft.version, existed, weak, replayed: false };
+}
+
+function applyIncrement(
+  draft: Draft,
+  op: Operation,
+  increment: Increment,
+  version: Version,
+  context: ApplyContext,
+): Outcome {
+  const { weak } = draft;
+  const existed = draft.value !== null;
+  const result = addTo(draft, increment);
+  const applied = typeof result !== 'string';
+  if (applied) {
+    if (!existed) draft.expiresAt = expiryOf(op);
+    Object.assign(draft, result.stored, { version, weak: false });
+  }
+  const counter = applied ? result.sum : result;
+  const { id, fingerprint } = op;
+  const entry = {
+    opTime: id.time,
+    opIncarnation: id.incarnation,
+    fingerprint,
+    applied,
+    existed,
+    weak,
+    version: draft.version,
+  };
+  // An increment takes two entries, so the limit doubles. The first append leaves space for the second.
+  const first = draft.window.append(entry, 2 * context.windowSize - 1, context.now - context.lifetime);
+  const second = first.window.append(counterEntry(entry, counter), 2 * context.windowSize, 0);
+  draft.window = second.window;
+  draft.windowFloor = Math.max(first.forgotten, second.forgotten, draft.windowFloor);
+  return { kind: applied ? 'applied' : 'mismatch', counter, version: draft.version, existed, weak, replayed: false };
 }
 
 function keepsExpiry(mutation: Mutation): boolean {

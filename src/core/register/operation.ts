@@ -3,6 +3,7 @@ import type { Ballot, Micros } from './ballot.js';
 import { hashBytes, hashText } from '../hash.js';
 import type { ValueEncoding } from './state.js';
 import { formatVersion, NO_VERSION, sameVersion, type Version } from './version.js';
+import type { Increment } from './counter.js';
 
 /** The precondition of a conditional write. */
 export type Expectation = 'absent' | Version;
@@ -18,7 +19,23 @@ export type Mutation =
       readonly ttlMs: number;
       readonly expect: Expectation | null;
     }
-  | { readonly kind: 'delete'; readonly expect: Expectation | null };
+  | {
+      readonly kind: 'delete';
+      readonly expect: Expectation | null;
+      /** Replaces the computed fingerprint, for a no-op that stands for an increment (rule 26d). */
+      readonly fingerprint?: number;
+    }
+  | Increment;
+
+/** Whether the outcome depends on the key's current state, so that the mutation needs consensus under every policy. */
+export function readsState({ kind, expect }: Mutation): boolean {
+  return expect !== null || kind === 'increment';
+}
+
+/** Returns the operation that a receipt names. An increment stores a value, so it counts as a put. */
+export function receiptOperation({ kind }: Mutation): 'put' | 'delete' {
+  return kind === 'delete' ? kind : 'put';
+}
 
 /** A `ttlMs` value that makes a compare-and-set keep the expiry time of the value that it replaces. */
 export const KEEP_EXPIRY = -1;
@@ -61,12 +78,14 @@ export function makeOperation(id: Ballot, form: Form, mutation: Mutation): Opera
 /** Returns the expiry time, or 0 for none. It depends only on the operation, so every retry writes the same state. */
 export function expiryOf(op: Operation): Micros {
   const { mutation } = op;
-  return mutation.kind === 'put' && mutation.ttlMs > 0 ? op.id.time + mutation.ttlMs * 1_000 : 0;
+  return mutation.kind !== 'delete' && mutation.ttlMs > 0 ? op.id.time + mutation.ttlMs * 1_000 : 0;
 }
 
-function fingerprintOf(mutation: Mutation): number {
+export function fingerprintOf(mutation: Mutation): number {
+  if (mutation.kind === 'increment')
+    return hashText(`${mutation.by} ${mutation.min} ${mutation.max} ${mutation.ttlMs}`, 2) >>> 0;
   const { expect } = mutation;
   const condition = expect === null ? 0 : hashText(expect === 'absent' ? expect : formatVersion(expect), 1);
-  if (mutation.kind === 'delete') return (condition ^ 0x2d) >>> 0;
+  if (mutation.kind === 'delete') return mutation.fingerprint ?? (condition ^ 0x2d) >>> 0;
   return hashBytes(mutation.value, condition ^ mutation.ttlMs ^ (mutation.encoding === 'bytes' ? 0x17 : 0x71));
 }

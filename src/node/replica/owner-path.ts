@@ -12,7 +12,7 @@ import {
   type FollowMessage,
   type OwnerTerms,
 } from '../../core/register/owner-path.js';
-import type { Operation } from '../../core/register/operation.js';
+import { readsState, type Operation } from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { isRecentBallot } from '../../core/register/write-order.js';
 import type { FollowCodec, Follows, PackedFollows } from '../../ports/codecs.js';
@@ -55,14 +55,29 @@ export class OwnerPath {
     const { record, outcome } = followed;
     const needsRecentBallot = terms.ordersByTime === true && outcome.kind === 'applied';
     if (needsRecentBallot && !isRecentBallot(parent, terms.operation, context.now)) return undefined;
-    return { record, outcome, parent, change: this.#replace(key, entry.record, record, this.parts.self.node) };
+    return {
+      record,
+      outcome,
+      parent,
+      change: this.#replace(key, entry.record, record, this.parts.self.node, terms.operation),
+    };
   }
 
   /** Encodes the operations applied by {@link own} as one frame and adds it, with its changes, to the next commit. */
   sent(follows: Follows, changes: readonly StoreChange[]): PackedFollows {
     const packed = this.pack(follows);
-    this.parts.commit.addFrame({ bytes: packed.packed, changes });
+    this.#logFrame(follows, packed.packed, changes);
     return packed;
+  }
+
+  /** Logs the encoded operations, except those whose records are logged instead. `changes` has one per message. */
+  #logFrame({ context, messages }: Follows, bytes: Uint8Array, changes: readonly StoreChange[]): void {
+    const { commit, followCodec } = this.parts;
+    const isFramed = (_: unknown, index: number): boolean => isLoggedInFrame(messages[index]!.operation);
+    if (messages.every(isFramed)) return commit.addFrame({ bytes, changes });
+    const framed = messages.filter(isFramed);
+    if (framed.length > 0)
+      commit.addFrame({ bytes: followCodec.pack({ context, messages: framed }), changes: changes.filter(isFramed) });
   }
 
   pack(follows: Follows): PackedFollows {
@@ -112,7 +127,7 @@ export class OwnerPath {
     if (applied.length > 0) {
       const bytes =
         applied.length === messages.length ? packed : this.parts.followCodec.pack({ context, messages: applied });
-      this.parts.commit.addFrame({ bytes, changes });
+      this.#logFrame({ context, messages: applied }, bytes, changes);
     }
     finish();
   }
@@ -122,7 +137,7 @@ export class OwnerPath {
    * borrowed instead of copied, because the new record keeps no reference to them.
    */
   #parentOf(key: string, { mutation }: Operation): CachedRecord | undefined {
-    return this.parts.registers.cached(key, mutation.expect === null ? 'lent' : 'whole');
+    return this.parts.registers.cached(key, readsState(mutation) ? 'whole' : 'lent');
   }
 
   /**
@@ -139,15 +154,21 @@ export class OwnerPath {
     const { key, parent, operation } = message;
     if (!sameBallot(entry.record.accepted, parent)) return undefined;
     const followed = follow(entry.record, operation, context);
-    return followed && this.#replace(key, entry.record, followed.record, from);
+    return followed && this.#replace(key, entry.record, followed.record, from, operation);
   }
 
-  #replace(key: string, before: ReplicaRecord, after: ReplicaRecord, from: string): NewRecord {
+  #replace(key: string, before: ReplicaRecord, after: ReplicaRecord, from: string, operation: Operation): NewRecord {
     const change = newRecord(key, before, after);
-    this.parts.commit.addFramed(change);
+    if (isLoggedInFrame(operation)) this.parts.commit.addFramed(change);
+    else this.parts.commit.add(change);
     this.parts.followed({ key, before, after, from });
     return change;
   }
+}
+
+/** An increment is logged as the resulting record, so that an older release can replay the log (rule 26c). */
+function isLoggedInFrame({ mutation }: Operation): boolean {
+  return mutation.kind !== 'increment';
 }
 
 /** Whether the message has already been applied. The network may deliver a frame twice. */

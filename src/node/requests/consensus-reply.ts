@@ -3,10 +3,11 @@ import type { Ballot } from '../../core/register/ballot.js';
 import { countBits, replicasIn, requiredReplicas } from '../../core/level.js';
 import type { Decided } from '../../core/register/mutation.js';
 import type { Guarantee, ReceiptShape } from '../../core/receipt.js';
-import type { MutateReply, MutateRequest } from '../../core/request.js';
+import { withCounter, type MutateReply, type MutateRequest } from '../../core/request.js';
 import type { PendingRequest } from './pending-request.js';
 import type { Found, Shortfall } from '../../core/refusals.js';
 import { serverMicros, unreachableOf, type CoordinatorContext } from './coordinator-context.js';
+import { readsState } from '../../core/register/operation.js';
 
 /** Replication status of a committed write. Replica sets are bitmasks in ring order. */
 interface Holders {
@@ -37,7 +38,7 @@ export function receiptOf(
     replayed,
     superseded,
     afterLatencyWrite: weak,
-    decided: operation.mutation.expect !== null || name !== null,
+    decided: readsState(operation.mutation) || name !== null,
   });
 }
 
@@ -45,11 +46,12 @@ export function receiptOf(
 export function writeResult(
   { clock }: CoordinatorContext,
   { startedMs }: PendingRequest,
-  { version, existed }: Decided,
+  { version, existed, counter }: Decided,
   accepted: Ballot,
   receipt: ReceiptShape,
 ): MutateReply & Found {
-  return { kind: 'mutated', version, accepted, existed, receipt, serverMicros: serverMicros(clock, startedMs) };
+  const micros = serverMicros(clock, startedMs);
+  return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
 }
 
 /** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */

@@ -6,6 +6,7 @@ import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
+import { canForwardTo } from './increment-support.js';
 
 export class ForwardCall implements ReplySink, Ticking {
   readonly #context: CoordinatorContext;
@@ -19,11 +20,12 @@ export class ForwardCall implements ReplySink, Ticking {
   start(): void {
     const { links, calls } = this.#context;
     const { homes, level, request } = this.#pending;
-    const target = homes.find((id) => links.reachable(id));
+    const target = homes.find((id) => links.reachable(id) && canForwardTo(this.#context, id, request));
     if (target !== undefined) {
       calls.begins(this);
       links.forward(target, links.supports(target, 'reservations') ? request : withoutReservation(request), this, 0);
-    } else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: homes }));
+    } else if (homes.some((id) => links.reachable(id))) this.#pending.answer(refusals.incrementUnsupported());
+    else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: homes }));
   }
 
   onReply(_token: number, from: string, reply: PeerAnswer): void {

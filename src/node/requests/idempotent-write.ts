@@ -14,7 +14,7 @@ import {
 import { outcomeToRecord, refusalAsUnknown } from '../../core/idempotency-outcome.js';
 import { majority } from '../../core/level.js';
 import { isLookUp } from '../../core/register/operation.js';
-import type { ErrorReply, MutateRequest, Reply } from '../../core/request.js';
+import { withCounter, type ErrorReply, type MutateRequest, type Reply } from '../../core/request.js';
 import type { Kv } from '../../ports/kv.js';
 import { NO_VERSION } from '../../core/register/version.js';
 import { IdempotencyRegister, isConflict } from './idempotency-register.js';
@@ -271,7 +271,7 @@ export class IdempotentWrite implements Ticking {
     this.#pending.answer(reply);
   }
 
-  #recorded({ applied, existed, version, accepted, guarantee }: RecordedOutcome): Reply {
+  #recorded({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
     const { homes, startedMs } = this.#pending;
     const receipt = this.#pending.receipt(this.#context.shapes, {
       guarantee,
@@ -283,8 +283,11 @@ export class IdempotentWrite implements Ticking {
     });
     const micros = serverMicros(this.#context.clock, startedMs);
     if (!applied)
-      return refusals.conditionFailed({ version, existed: existed === true, receipt, accepted, serverMicros: micros });
-    return { kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros };
+      return withCounter(
+        refusals.conditionFailed({ version, existed: existed === true, receipt, accepted, serverMicros: micros }),
+        counter,
+      );
+    return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
   }
 
   /** Builds the error for an attempt that failed on the idempotency record, before it ran the write. */

@@ -3,7 +3,7 @@ import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
 import type { Decided } from '../../core/register/mutation.js';
 import type { Proposer } from '../../core/register/proposer.js';
-import type { MutateRequest, Reply } from '../../core/request.js';
+import { withCounter, type MutateRequest, type Reply } from '../../core/request.js';
 import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
@@ -193,7 +193,10 @@ export class MutationCall implements QueuedCall, Ticking {
   #applied(proposer: Proposer, member: Member, outcome: Decided, acknowledged: number): Reply {
     const mayDegrade = member.degraded && this.#context.shapes.mayDegrade;
     if (countBits(acknowledged) < requiredReplicas(member.pending.level, this.#homes.length) && !mayDegrade)
-      return refusals.levelNotMet(shortfallOf(this.#context, member.pending, acknowledged), outcome.version);
+      return withCounter(
+        refusals.levelNotMet(shortfallOf(this.#context, member.pending, acknowledged), outcome.version),
+        outcome.counter,
+      );
     const found = this.#found(proposer, member, outcome, acknowledged);
     return { kind: 'mutated', ...found, existed: outcome.superseded === true ? null : found.existed };
   }

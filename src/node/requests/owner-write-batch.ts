@@ -12,10 +12,10 @@ import {
   type FollowMessage,
   type OwnerTerms,
 } from '../../core/register/owner-path.js';
-import { isLookUp } from '../../core/register/operation.js';
+import { isLookUp, readsState } from '../../core/register/operation.js';
 import { precedentOf } from '../../core/register/register.js';
 import type { ReceiptShape } from '../../core/receipt.js';
-import type { MutateRequest, Reply } from '../../core/request.js';
+import { isIncrement, withCounter, type MutateRequest, type Reply } from '../../core/request.js';
 import type { Follows } from '../../ports/codecs.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
@@ -52,13 +52,14 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const { replica, self, timed, uncommitted } = this.context;
     const { key, homes, level, startedMs, request } = pending;
     const { operation, above, name } = request;
+    if (isIncrement(request) && !this.#canFollowIncrements(homes)) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return this.#refuseIfTooOld(pending, terms);
     this.timed ??= timed({ homes, required: requiredReplicas(level, homes.length), startedMs });
     const { weak } = write.outcome;
-    const decided = operation.mutation.expect !== null || name !== null;
+    const decided = readsState(operation.mutation) || name !== null;
     const required = majority(homes.length);
     const row = {
       batch: this,
@@ -90,6 +91,12 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     if (pending.homes.some((peer) => links.isUp(peer) && !links.supports(peer, 'writeForwarding'))) return false;
     pending.answer(refusals.tooOld(windowFloor));
     return true;
+  }
+
+  /** An older replica cannot compute an increment. The slow path sends it the resulting state instead (rule 26c). */
+  #canFollowIncrements(replicas: readonly string[]): boolean {
+    const { links } = this.context;
+    return replicas.every((id) => !links.isUp(id) || links.supports(id, 'increments'));
   }
 
   retry(key: string): void {
@@ -199,7 +206,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const isApplied = write.outcome.kind === 'applied';
     const shortfall = shortfallOf(this.context, pending, holding);
     return isApplied && countBits(holding) >= required
-      ? refusals.levelNotMet(shortfall, write.outcome.version)
+      ? withCounter(refusals.levelNotMet(shortfall, write.outcome.version), write.outcome.counter)
       : refusals.late(isApplied, shortfall);
   }
 

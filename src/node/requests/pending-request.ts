@@ -3,6 +3,7 @@ import { requiredReplicas, type Level } from '../../core/level.js';
 import type { OperationKind, ReceiptFacts, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
 import type { GetRequest, MutateRequest, Reply } from '../../core/request.js';
 import { SELF, type Source } from './request-check.js';
+import { receiptOperation } from '../../core/register/operation.js';
 
 /** The node that admitted a request. */
 export interface RequestOwner {
@@ -95,5 +96,5 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
 }
 
 export function operationKind(request: GetRequest | MutateRequest): OperationKind {
-  return request.kind === 'get' ? 'get' : request.operation.mutation.kind;
+  return request.kind === 'get' ? 'get' : receiptOperation(request.operation.mutation);
 }

@@ -6,6 +6,7 @@ import { isTtl } from '../../core/limits.js';
 import { KEEP_EXPIRY, type Form, type Mutation } from '../../core/register/operation.js';
 import type { GetRequest, MutateRequest, Reply } from '../../core/request.js';
 import * as refusals from '../../core/refusals.js';
+import { incrementProblem } from '../../core/register/counter.js';
 
 /** The sender of a request. Clients may not use reserved keys, and a peer's request is never forwarded again. */
 export type Origin = 'client' | 'peer' | 'self';
@@ -43,6 +44,10 @@ function operationProblem({ name, operation }: MutateRequest, { id: node, now }:
 function mutationProblem(mutation: Mutation, form: Form): string | undefined {
   if (mutation.expect !== null && form !== 'consensus') return 'a conditional write needs consensus';
   if (mutation.kind === 'delete') return undefined;
+  if (mutation.kind === 'increment') {
+    const problem = form === 'consensus' ? incrementProblem(mutation) : 'an increment needs consensus';
+    if (problem !== undefined) return problem;
+  }
   if (mutation.ttlMs !== KEEP_EXPIRY)
     return isTtl(mutation.ttlMs) ? undefined : 'ttlMs must be a whole number of milliseconds, at most 100 years';
   const isKnown = mutation.expect !== null && mutation.expect !== 'absent';

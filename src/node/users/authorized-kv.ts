@@ -2,6 +2,7 @@
 import { pageOfPart, prefixFor, readableParts, type Grants, type Right } from '../../core/permissions.js';
 import { NO_KEYS } from '../../core/scan/key-range.js';
 import {
+  isIncrement,
   isRangeRequest,
   NO_PAGE,
   type GetRequest,
@@ -43,6 +44,9 @@ export class AuthorizedKv implements Kv {
     if (isRangeRequest(request)) {
       if (grants === undefined) this.#refuse(who, right, '', done);
       else this.#list(request, grants, done, caller);
+    } else if (grants !== undefined && isIncrement(request) && !this.#may(grants, 'read', request.key)) {
+      // An increment returns the value, so it needs both rights.
+      this.#refuse(who, 'read', request.key, done);
     } else if (grants !== undefined && this.#may(grants, right, request.key)) this.kv.execute(request, done, caller);
     else this.#refuse(who, right, request.key, done);
   }

@@ -36,6 +36,7 @@ const ON_SESSIONS: Record<string, Row> = {
   },
   delete: { uses: `${CALL} opId expect`, run: (db, key, options) => db.delete(key, options) },
 };
+const increment: Row = { uses: PUT, refuses: 'expect', run: (db, key, options) => db.increment(key, 1, options) };
 const ON_COLLECTIONS: Record<string, Row> = {
   ...ON_SESSIONS,
   update: { uses: `${PUT} attempts`, refuses: 'expect', run: (db, key, options) => db.update(key, () => 1, options) },
@@ -54,6 +55,7 @@ const ON_COLLECTIONS: Record<string, Row> = {
 };
 const ON_CLIENTS: Record<string, Row> = {
   ...ON_COLLECTIONS,
+  increment,
   resolve: { uses: 'timeoutMs signal', run: (db, key, options) => db.resolve(key, key, options) },
   'nearCache.get': {
     uses: `${CALL} maxAgeMs`,
@@ -124,7 +126,7 @@ function failureOf(call: string, name: string): string | undefined {
 
 for (const [kind, rows, targetOf] of [
   ['client', ON_CLIENTS, (db: Client) => db],
-  ['session', ON_SESSIONS, (db: Client) => db.session()],
+  ['session', { ...ON_SESSIONS, increment }, (db: Client) => db.session()],
   ['collection', ON_COLLECTIONS, (db: Client) => db.collection('')],
 ] as const) {
   for (const [call, { uses, refuses = '', run }] of Object.entries(rows)) {

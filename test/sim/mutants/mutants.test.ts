@@ -14,6 +14,8 @@ import { SCAN_MUTANTS } from './scan-mutants.js';
 const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'adopting by version': 'adopt',
   'fast read by version': 'D2',
+  'an increment replayed with the latest result': 'increment replay',
+  'an increment missing from the log': 'increment recovery',
   'a discarded owner write confirmed by an earlier one': 'discarded writes',
   'a discarded owner write confirmed by another chain': 'other chain',
   'a failed takeover reported as definite': 'failed takeover',

@@ -25,6 +25,18 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     by: 'false',
   },
   {
+    name: 'an increment replayed with the latest result',
+    file: 'core/register/mutation',
+    find: 'recordedCounter(draft.window, entry)',
+    by: 'recordedCounter(draft.window, draft.window.entries().at(-2) ?? entry)',
+  },
+  {
+    name: 'an increment missing from the log',
+    file: 'node/replica/owner-path',
+    find: 'if (isLoggedInFrame(operation))',
+    by: 'if (true)',
+  },
+  {
     name: 'an exception counted as applied',
     file: 'node/requests/request-batch',
     find: 'excepted?.has(index) === true',

@@ -11,7 +11,7 @@ export function describeOutcome(reply: Reply): string {
       return `${text(reply.value)} ${reply.receipt.guarantee}`;
     case 'mutated': {
       const { guarantee, replayed, superseded } = reply.receipt;
-      return `ok ${guarantee}${replayed ? ' replayed' : ''}${superseded ? ' superseded' : ''}`;
+      return `${reply.counter ?? 'ok'} ${guarantee}${replayed ? ' replayed' : ''}${superseded ? ' superseded' : ''}`;
     }
     case 'error':
       return `${reply.error.code}${reply.error.definite ? '' : ' (unknown)'}`;

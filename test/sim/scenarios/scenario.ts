@@ -7,6 +7,7 @@
  *     a: put x 1 via n1 => ok linearizable   send operation `a` at QUORUM; also `get x` and `delete x`
  *     b: put x 2 if a at ALL via n2          add a condition (the version of `a`, or `absent`) and a level
  *     ... ttl 1s within 90ms minted +400ms   set the TTL, the timeout and the timestamp offset
+ *     c: increment x -2 min 0 via n1         add to x; the outcome begins with the new value
  *     ... in session                         use the scenario's shared session
  *     ... op-id order                        add an idempotency key
  *     ... meanwhile                          run the next line in the same event loop iteration
@@ -58,6 +59,7 @@ import {
 } from './scenario-parser.js';
 import { Violation } from '../checkers/violation.js';
 import { InvariantChecker } from '../checkers/invariant-checker.js';
+import { makeIncrement } from '../../../src/core/register/counter.js';
 
 const MOMENT_MS = 60;
 const SLOW_MS = 100;
@@ -320,12 +322,14 @@ class Scenario {
     const mutation: Mutation =
       verb === 'delete'
         ? { kind: 'delete', expect }
-        : { kind: 'put', value: Buffer.from(value), encoding: 'bytes', ttlMs, expect };
+        : verb === 'increment'
+          ? makeIncrement(Number(value), { min: Number(after('min', words) ?? -Infinity) }, ttlMs)
+          : { kind: 'put', value: Buffer.from(value), encoding: 'bytes', ttlMs, expect };
     const offset = milliseconds(after('minted', words) ?? '0ms');
     const time = EPOCH + Math.round((this.#cluster.scheduler.nowMs + offset) * 1_000);
     const incarnation = Buffer.from(label.padEnd(8, '.')).toString('hex').slice(0, 16);
     const { stand } = this.#cluster.node(after('via', words) ?? 'n1');
-    const form = expect === null ? formOf(stand?.policy ?? this.#policy, level) : 'consensus';
+    const form = expect === null && verb !== 'increment' ? formOf(stand?.policy ?? this.#policy, level) : 'consensus';
     const operation = makeOperation({ time, node: `client-${label}`, incarnation, sub: 0 }, form, mutation);
     return { kind: 'mutate', key, level, timeoutMs, operation, name: after('op-id', words) ?? null };
   }

@@ -12,6 +12,7 @@ import { REBALANCE_SCENARIOS } from './rebalance-scenarios.js';
 import { MAINTENANCE_SCENARIOS } from './maintenance-scenarios.js';
 import { ZONE_SCENARIOS } from './zone-scenarios.js';
 import { HOT_KEY_SCENARIOS } from './hot-key-scenarios.js';
+import { INCREMENT_SCENARIOS } from './increment-scenarios.js';
 import { WRITE_ORDER_SCENARIOS } from './write-order-scenarios.js';
 
 const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
@@ -277,6 +278,7 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...LOSS_SCENARIOS,
   ...PATH_SCENARIOS,
   ...HOT_KEY_SCENARIOS,
+  ...INCREMENT_SCENARIOS,
   ...WRITE_ORDER_SCENARIOS,
   ...LOG_SCENARIOS,
   ...SCAN_SCENARIOS,

@@ -6,6 +6,7 @@ import { isLevel, type Level } from '../../../core/level.js';
 import {
   KEEP_EXPIRY,
   makeOperation,
+  readsState,
   type Expectation,
   type Form,
   type Mutation,
@@ -16,6 +17,7 @@ import { isFound, type ListReply, type MutateReply, type Request, type ValueRepl
 import { formatVersion, parseVersion, type Version } from '../../../core/register/version.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { jsonFromStored, storedFromJson } from './unary-json.js';
+import { incrementProblem, makeIncrement } from '../../../core/register/counter.js';
 
 export interface UnaryGet {
   readonly key: string;
@@ -42,6 +44,13 @@ export interface UnaryPut extends UnaryMutation {
   readonly encoding: string | number;
   readonly ttlMs: number;
   readonly keepExpiry: boolean;
+}
+
+export interface UnaryIncrement extends UnaryMutation {
+  readonly by?: number;
+  readonly min?: number;
+  readonly max?: number;
+  readonly ttlMs: number;
 }
 
 export interface UnaryList {
@@ -102,6 +111,13 @@ export function deleteRequest(message: UnaryMutation, minter: Minter): Request {
   return mutateRequest(message, { kind: 'delete', expect: expectationOf(message) }, minter);
 }
 
+export function incrementRequest(message: UnaryIncrement, minter: Minter): Request {
+  const increment = makeIncrement(message.by ?? 1, message, message.ttlMs);
+  const problem = incrementProblem(increment);
+  if (problem !== undefined) throw new CodecError(problem);
+  return mutateRequest(message, increment, minter);
+}
+
 export function listRequest(message: UnaryList): Request {
   if (message.limit > FRAME_OPERATIONS_MAX) throw new CodecError(`limit is at most ${FRAME_OPERATIONS_MAX}`);
   return {
@@ -139,6 +155,7 @@ export function jsonReplyMessage(reply: ValueReply, stored: Uint8Array): { value
 
 export function mutateReplyMessage(reply: MutateReply, operationId: string): object {
   const message = { receipt: receiptMessage(reply), operationId };
+  if (reply.counter !== undefined) return { ...message, value: reply.counter };
   return reply.existed === null ? message : { ...message, existed: reply.existed };
 }
 
@@ -154,7 +171,7 @@ export function operationIdOf(request: Request): string {
 function mutateRequest(message: UnaryMutation, mutation: Mutation, minter: Minter): Request {
   const { key } = message;
   const name = message.operationName || null;
-  const byMajority = mutation.expect !== null || name !== null;
+  const byMajority = readsState(mutation) || name !== null;
   const level = byMajority ? majorityLevel(levelOf(message.level)) : levelOf(message.level);
   const again = message.operationId === '' ? undefined : knownOperation(message.operationId);
   const form = again?.form ?? (byMajority ? 'consensus' : minter.formOf(level));
@@ -167,7 +184,8 @@ function mutateRequest(message: UnaryMutation, mutation: Mutation, minter: Minte
  * rejected and the default is QUORUM.
  */
 function majorityLevel(level: Level | null): Level {
-  if (level === 'ONE') throw new CodecError('a condition or an operation_name needs level QUORUM or ALL, not ONE');
+  if (level === 'ONE')
+    throw new CodecError('an increment, a condition or an operation_name needs level QUORUM or ALL, not ONE');
   return level ?? 'QUORUM';
 }
 

@@ -25,6 +25,7 @@ import {
   deleteRequest,
   getReplyMessage,
   getRequest,
+  incrementRequest,
   jsonReplyMessage,
   listReplyMessage,
   listRequest,
@@ -33,12 +34,14 @@ import {
   putRequest,
   type Minter,
   type UnaryGet,
+  type UnaryIncrement,
   type UnaryPut,
 } from './unary-messages.js';
 import { executeHidingLockQueues } from './unary-lock-queues.js';
 import { executeNewWrite } from './unary-new-write.js';
 import { afterLookup, lookupOf, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
 import { scanReplyMessage, scanRequest, type UnaryScan } from './unary-scan.js';
+import { callerError } from '../../../core/refusals.js';
 
 /** Replaces an unparsable request so that the handler can return the reason. */
 interface Malformed {
@@ -46,7 +49,7 @@ interface Malformed {
 }
 
 /** The combined fields of all unary request messages. Each handler reads only the fields of its own request. */
-type AnyMessage = UnaryGet & UnaryPut & UnaryScan & UnaryResolve;
+type AnyMessage = UnaryGet & UnaryPut & UnaryIncrement & UnaryScan & UnaryResolve;
 
 type UnaryCall = ServerUnaryCall<AnyMessage | Malformed, object>;
 
@@ -87,6 +90,7 @@ export class UnaryServer {
       Get: this.#read(getRequest),
       Put: this.#handler((message) => putRequest(message, this.#minter)),
       Delete: this.#handler((message) => deleteRequest(message, this.#minter)),
+      Increment: this.#handler((message) => incrementRequest(message, this.#minter)),
       Scan: this.#read(scanRequest),
       List: this.#handler(listRequest),
       Resolve: this.#resolve(),
@@ -155,7 +159,7 @@ export class UnaryServer {
     const problem = requestProblem(request);
     if (problem !== undefined) throw new CodecError(problem);
     const done = (reply: Reply, operationId = operationIdOf(request)): void => {
-      if (reply.kind === 'error') answer(statusOf(reply, operationId));
+      if (reply.kind === 'error') answer(statusOf({ ...reply, error: callerError(reply) }, operationId));
       else if (reply.kind === 'page') answerWithPage(reply, asJson, answer);
       else if (asJson && reply.kind === 'value' && reply.encoding === 'msgpack' && reply.value !== null)
         answerAsJson(reply, reply.value, answer);

@@ -23,6 +23,8 @@ import {
 } from './number-column.js';
 import { readPage, writePage } from './page-columns.js';
 import { readVersions, writeVersions } from './version-column.js';
+import { readCounters, writeCounters } from './counter-column.js';
+import type { CounterResult } from '../../../core/register/counter.js';
 
 const VALUE = 0;
 const MUTATED = 1;
@@ -49,12 +51,14 @@ const EXPIRES = 1 << 7;
 const PAGE = 1 << 4;
 /** Flag of a MUTATED reply: another client has reserved the key. */
 const CONTENDED = 1 << 3;
+/** Flag of a MUTATED or ERROR reply: it carries the result of an increment. */
+const COUNTER = 1 << 2;
 const EXISTED_BITS = EXISTED_KNOWN | EXISTED;
 const USED_BITS: readonly number[] = [
   PRESENT | MSGPACK | UNCHANGED | BEHIND | VERSION_APART | EXPIRES,
-  EXISTED_BITS | CONTENDED | VERSION_APART,
+  EXISTED_BITS | CONTENDED | VERSION_APART | COUNTER,
   PAGE,
-  HAS_VERSION | HAS_RECEIPT | EXISTED_BITS,
+  HAS_VERSION | HAS_RECEIPT | EXISTED_BITS | COUNTER,
 ].map((bits) => bits | KIND_BITS);
 
 /** Collects the optional fields of a batch of replies, in one array per field. */
@@ -69,6 +73,7 @@ class SparseColumns {
   readonly micros: number[] = [];
   readonly values: Uint8Array[] = [];
   readonly expiries: Micros[] = [];
+  readonly counters: CounterResult[] = [];
   readonly errors: ErrorDetails[] = [];
   readonly lists: ListReply[] = [];
   readonly pages: PageReply[] = [];
@@ -85,6 +90,7 @@ export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): vo
   writeUints(writer, sparse.micros);
   writeByteArrays(writer, sparse.values);
   if (sparse.expiries.length > 0) writeIntegers(writer, sparse.expiries);
+  writeCounters(writer, sparse.counters);
   writeErrors(writer, sparse.errors);
   writeLists(writer, sparse.lists);
   for (const page of sparse.pages) writePage(writer, page, writeReplies);
@@ -116,7 +122,11 @@ function gather(reply: Reply, sparse: SparseColumns): number {
     case 'mutated':
       gatherReceipt(reply, sparse);
       return (
-        MUTATED | (reply.contended === true ? CONTENDED : 0) | versionBits(reply, sparse) | existedBits(reply.existed)
+        MUTATED |
+        counterBits(reply, sparse) |
+        (reply.contended === true ? CONTENDED : 0) |
+        versionBits(reply, sparse) |
+        existedBits(reply.existed)
       );
     case 'keys':
       sparse.lists.push(reply);
@@ -129,6 +139,7 @@ function gather(reply: Reply, sparse: SparseColumns): number {
       if (reply.version !== undefined) sparse.versions.push(reply.version);
       return (
         ERROR |
+        counterBits(reply, sparse) |
         (reply.version === undefined ? 0 : HAS_VERSION) |
         receiptBits(reply, sparse) |
         existedBits(reply.existed)
@@ -163,6 +174,12 @@ function isVersionOf({ time, incarnation, sub, index }: Version, accepted: Ballo
   return time === accepted.time && sub === accepted.sub && index === 0 && incarnation === accepted.incarnation;
 }
 
+function counterBits({ counter }: MutateReply | ErrorReply, sparse: SparseColumns): number {
+  if (counter === undefined) return 0;
+  sparse.counters.push(counter);
+  return COUNTER;
+}
+
 function existedBits(existed: boolean | null | undefined): number {
   if (existed == null) return 0;
   return existed ? EXISTED_BITS : EXISTED_KNOWN;
@@ -195,22 +212,33 @@ interface Counts {
   versions: number;
   values: number;
   expiries: number;
+  counters: number;
   errors: number;
   lists: number;
   pages: number;
 }
 
 function countBits(bits: readonly number[]): Counts {
-  const counts: Counts = { answered: 0, versions: 0, values: 0, expiries: 0, errors: 0, lists: 0, pages: 0 };
+  const counts: Counts = {
+    answered: 0,
+    versions: 0,
+    values: 0,
+    expiries: 0,
+    counters: 0,
+    errors: 0,
+    lists: 0,
+    pages: 0,
+  };
   for (const word of bits) {
     const kind = word & KIND_BITS;
     if ((word & ~USED_BITS[kind]!) !== 0)
       throw new CodecError(`the reply's flag bits 0x${word.toString(16)} contradict each other`);
     if (kind === VALUE) countValue(word, counts);
+    else if ((word & COUNTER) !== 0) counts.counters += 1;
     const hasResult = kind === VALUE || kind === MUTATED;
     if (hasResult || (word & HAS_RECEIPT) !== 0) counts.answered += 1;
     if ((word & (hasResult ? VERSION_APART : HAS_VERSION)) !== 0) counts.versions += 1;
-    if ((word & PRESENT) !== 0 && (word & UNCHANGED) === 0) counts.values += 1;
+    if (kind === VALUE && (word & PRESENT) !== 0 && (word & UNCHANGED) === 0) counts.values += 1;
     if (kind === KEYS) counts[(word & PAGE) === 0 ? 'lists' : 'pages'] += 1;
     if (kind === ERROR) counts.errors += 1;
   }
@@ -238,6 +266,8 @@ class ReplyColumns {
   readonly #errors: readonly ErrorDetails[];
   readonly #lists: readonly ListReply[];
   readonly #pages: readonly PageReply[];
+  readonly #counters: readonly CounterResult[];
+  #counter = 0;
   #version = 0;
   #answer = 0;
   #value = 0;
@@ -255,6 +285,7 @@ class ReplyColumns {
     this.#micros = readUints(reader, counts.answered);
     this.#values = readByteArrays(reader, counts.values);
     this.#expiries = counts.expiries === 0 ? [] : readIntegers(reader, counts.expiries);
+    this.#counters = readCounters(reader, counts.counters);
     this.#errors = readErrors(reader, counts.errors);
     this.#lists = readLists(reader, counts.lists);
     this.#pages = counts.pages === 0 ? [] : Array.from({ length: counts.pages }, () => readPage(reader, readItems));
@@ -265,12 +296,19 @@ class ReplyColumns {
       case VALUE:
         return this.#valueReply(bits);
       case MUTATED:
-        return (bits & CONTENDED) === 0 ? this.#mutateReply(bits) : { ...this.#mutateReply(bits), contended: true };
+        return this.#withCounter(
+          bits,
+          (bits & CONTENDED) === 0 ? this.#mutateReply(bits) : { ...this.#mutateReply(bits), contended: true as const },
+        );
       case KEYS:
         return (bits & PAGE) === 0 ? this.#lists[this.#list++]! : this.#pages[this.#page++]!;
       default:
-        return this.#errorReply(bits);
+        return this.#withCounter(bits, this.#errorReply(bits));
     }
+  }
+
+  #withCounter(bits: number, reply: MutateReply | ErrorReply): Reply {
+    return (bits & COUNTER) === 0 ? reply : { ...reply, counter: this.#counters[this.#counter++]! };
   }
 
   #valueReply(bits: number): Reply {
@@ -301,7 +339,7 @@ class ReplyColumns {
     };
   }
 
-  #errorReply(bits: number): Reply {
+  #errorReply(bits: number): ErrorReply {
     const error = this.#errors[this.#error++]!;
     const version = (bits & HAS_VERSION) === 0 ? undefined : this.#versions[this.#version++]!;
     const existed = existedIn(bits);

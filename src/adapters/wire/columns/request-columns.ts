@@ -25,6 +25,8 @@ import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';
 import { readIntegers, readUints, UINT_MAX, writeIntegers, writeUints } from './number-column.js';
 import { readVersions, writeVersions } from './version-column.js';
+import { readSigned, writeSigned } from './counter-column.js';
+import type { Increment } from '../../../core/register/counter.js';
 
 const GET = 0;
 const PUT = 1;
@@ -48,7 +50,10 @@ const KNOWN = 1 << 13;
  * for a read, by ballot for a write).
  */
 const AFTER = 1 << 14;
-const KNOWN_BITS = (1 << 15) - 1;
+/** Flag of a PUT request: it is an increment, with an amount and bounds in place of a value. */
+const INCREMENT = 1 << 15;
+const INCREMENT_FIELDS = ['by', 'min', 'max'] as const;
+const KNOWN_BITS = (1 << 16) - 1;
 /** Flags: the request has a reservation. Its client ID is in the column of names, after any idempotency key. */
 const ACQUIRE = 1 << 20;
 const RELEASE = 1 << 21;
@@ -74,6 +79,7 @@ class SparseColumns {
   readonly members: number[] = [];
   readonly ends: string[] = [];
   readonly seenBallots: Ballot[] = [];
+  readonly increments: Increment[] = [];
 }
 
 export function writeRequests(writer: FrameWriter, requests: readonly Request[]): void {
@@ -94,6 +100,11 @@ export function writeRequests(writer: FrameWriter, requests: readonly Request[])
   writeUints(writer, sparse.members);
   writeTexts(writer, sparse.ends);
   writeBallots(writer, sparse.seenBallots);
+  for (const field of INCREMENT_FIELDS)
+    writeSigned(
+      writer,
+      sparse.increments.map((increment) => increment[field]),
+    );
 }
 
 /**
@@ -153,8 +164,12 @@ function gatherMutation({ level, operation, name, above }: MutateRequest, sparse
     (name === null ? 0 : NAMED) |
     (above === undefined ? 0 : AFTER);
   if (mutation.kind === 'delete') return DELETE | bits;
-  sparse.values.push(mutation.value);
   if (mutation.ttlMs !== 0) sparse.ttls.push(mutation.ttlMs === KEEP_EXPIRY ? KEPT : mutation.ttlMs);
+  if (mutation.kind === 'increment') {
+    sparse.increments.push(mutation);
+    return PUT | INCREMENT | bits | (mutation.ttlMs === 0 ? 0 : EXPIRES);
+  }
+  sparse.values.push(mutation.value);
   return PUT | bits | (mutation.encoding === 'msgpack' ? MSGPACK : 0) | (mutation.ttlMs === 0 ? 0 : EXPIRES);
 }
 
@@ -172,6 +187,7 @@ function levelBits(level: Level | null): number {
 interface Counts {
   mutations: number;
   puts: number;
+  increments: number;
   ttls: number;
   versions: number;
   names: number;
@@ -181,7 +197,16 @@ interface Counts {
 
 /** Counts how many requests have each optional field, and rejects flags that are invalid for a request's kind. */
 function countBits(bits: readonly number[]): Counts {
-  const counts: Counts = { mutations: 0, puts: 0, ttls: 0, versions: 0, names: 0, lists: 0, seenBallots: 0 };
+  const counts: Counts = {
+    mutations: 0,
+    puts: 0,
+    increments: 0,
+    ttls: 0,
+    versions: 0,
+    names: 0,
+    lists: 0,
+    seenBallots: 0,
+  };
   for (const word of bits) {
     const kind = word & KIND_BITS;
     if ((word & ~usedBits(word)) !== 0)
@@ -193,7 +218,8 @@ function countBits(bits: readonly number[]): Counts {
     if ((word & AFTER) !== 0 && kind === GET) counts.versions += 1;
     if (kind !== PUT && kind !== DELETE) continue;
     counts.mutations += 1;
-    if (kind === PUT) counts.puts += 1;
+    if ((word & INCREMENT) !== 0) counts.increments += 1;
+    else if (kind === PUT) counts.puts += 1;
     if ((word & EXPIRES) !== 0) counts.ttls += 1;
     if ((word & EXPECT_VERSION) !== 0) counts.versions += 1;
     if ((word & NAMED) !== 0) counts.names += 1;
@@ -210,6 +236,7 @@ function usedBits(word: number): number {
     case GET:
       return KIND_BITS | level | STALE | KNOWN | AFTER | ((word & ACQUIRE) === 0 ? RELEASE : ACQUIRE);
     case PUT:
+      if ((word & INCREMENT) !== 0) return (mutation & ~(EXPECT_ABSENT | EXPECT_VERSION)) | INCREMENT | EXPIRES;
       return mutation | MSGPACK | EXPIRES;
     case DELETE:
       return mutation;
@@ -230,6 +257,10 @@ class RequestColumns {
   readonly #members: readonly number[];
   readonly #ends: readonly string[];
   readonly #seenBallots: readonly Ballot[];
+  readonly #amounts: readonly number[];
+  readonly #minimums: readonly number[];
+  readonly #maximums: readonly number[];
+  #increment = 0;
   #seenBallot = 0;
   #mutation = 0;
   #value = 0;
@@ -249,6 +280,9 @@ class RequestColumns {
     this.#members = readUints(reader, counts.lists);
     this.#ends = readTexts(reader, counts.lists);
     this.#seenBallots = readBallots(reader, counts.seenBallots, false);
+    this.#amounts = readSigned(reader, counts.increments);
+    this.#minimums = readSigned(reader, counts.increments);
+    this.#maximums = readSigned(reader, counts.increments);
     if (this.#ttls.some((ttl) => ttl > TTL_MS_MAX)) throw new CodecError("the request's time to live is out of range");
     if (this.#operations.some((id) => id.sub !== 0))
       throw new CodecError('the operation ID is invalid: its sub-counter must be 0');
@@ -298,7 +332,21 @@ class RequestColumns {
     return { id: this.#operations[at]!, form, mutation, fingerprint: this.#fingerprints[at]! };
   }
 
+  #nextIncrement(bits: number): Increment {
+    const at = this.#increment++;
+    const ttlMs = (bits & EXPIRES) === 0 ? 0 : this.#ttls[this.#ttl++]!;
+    return {
+      kind: 'increment',
+      by: this.#amounts[at]!,
+      min: this.#minimums[at]!,
+      max: this.#maximums[at]!,
+      ttlMs,
+      expect: null,
+    };
+  }
+
   #put(bits: number): Mutation {
+    if ((bits & INCREMENT) !== 0) return this.#nextIncrement(bits);
     return {
       kind: 'put',
       value: this.#values[this.#value++]!,

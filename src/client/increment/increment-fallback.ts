@@ -1,0 +1,106 @@
+/**
+ * Runs an increment as an `update` while no replica of the key supports increments (docs/protocol.md rule 26d).
+ *
+ * The idempotency record of an `opId` decides which way the increment runs. A native increment binds the record to the
+ * key, and the fallback binds it to the marker key of `update`. Both store the increment's fingerprint.
+ */
+import { FulcrumError } from '../../core/errors.js';
+import { keyProblem } from '../../core/limits.js';
+import { counterError, timeout } from '../../core/refusals.js';
+import { addTo, type Increment } from '../../core/register/counter.js';
+import { fingerprintOf } from '../../core/register/operation.js';
+import { NO_VERSION } from '../../core/register/version.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
+import type { Dispatch } from '../calls/dispatch.js';
+import type { MutateOptions } from '../calls/options.js';
+import type { GetResult, IncrementResult, MutateResult } from '../results.js';
+import { markerKey } from '../update/idempotent-update.js';
+import { hasCode } from '../update/update-errors.js';
+import type { Updater } from '../update/updater.js';
+
+export interface IncrementDeps {
+  readonly dispatch: Dispatch;
+  readonly updater: Updater;
+  readonly codec: ValueCodec;
+}
+
+/** No value has this version. */
+const IMPOSSIBLE_VERSION = { ...NO_VERSION, time: 1 };
+
+export class IncrementFallback {
+  constructor(
+    private readonly deps: IncrementDeps,
+    private readonly key: string,
+    private readonly increment: Increment,
+    private readonly options: MutateOptions,
+    private readonly deadlineMs: number,
+  ) {}
+
+  async run(): Promise<IncrementResult> {
+    const { opId } = this.options;
+    return opId === undefined || (await this.#bindOpId()) ? this.#update(false) : this.#replayNative(opId);
+  }
+
+  /** Continues an increment whose `opId` was first used by the fallback. Throws `mismatch` for any other `opId`. */
+  async resume(mismatch: FulcrumError): Promise<IncrementResult> {
+    if (keyProblem(markerKey(this.key)) === undefined && (await this.#bindOpId())) return this.#update(false);
+    throw mismatch;
+  }
+
+  /** Reserves the `opId` for the fallback. Returns false if a native increment or another write has it. */
+  async #bindOpId(): Promise<boolean> {
+    const outcome = await this.#probe(markerKey(this.key)).catch((error: unknown) => {
+      if (hasCode(error, 'CONDITION_FAILED', 'OP_MISMATCH')) return error;
+      throw error;
+    });
+    return hasCode(outcome, 'CONDITION_FAILED');
+  }
+
+  /** Sends a no-op with the increment's `opId` and fingerprint. */
+  #probe(key: string): Promise<MutateResult> {
+    const mutation = {
+      kind: 'delete',
+      expect: IMPOSSIBLE_VERSION,
+      fingerprint: fingerprintOf(this.increment),
+    } as const;
+    return new Promise((resolve, reject) => {
+      this.deps.dispatch.mutate(key, mutation, this.options, this.deadlineMs, { resolve, reject });
+    });
+  }
+
+  /** The lookup completes the idempotency record, and the probe checks that the record is this increment's. */
+  async #replayNative(name: string): Promise<IncrementResult> {
+    const { key, deadlineMs } = this;
+    const { dispatch } = this.deps;
+    const { signal } = this.options;
+    await dispatch.look(key, { name }, 'QUORUM', { signal }, deadlineMs);
+    const { version, receipt } = await this.#probe(key);
+    const read = await new Promise<GetResult | undefined>((resolve) => {
+      dispatch.get(key, { level: 'QUORUM', signal }, deadlineMs, { resolve, reject: () => resolve(undefined) });
+    });
+    const value = read?.version === version ? Number(read.value) : NaN;
+    return { key, value, version, receipt: { ...receipt, operation: 'put' } };
+  }
+
+  /** The TTL of an update is fixed, so a call with a TTL starts again if `creates` turns out to be wrong. */
+  async #update(creates: boolean): Promise<IncrementResult> {
+    const { key } = this;
+    const { ttlMs } = this.increment;
+    const timeoutMs = Math.floor(this.deadlineMs - this.deps.dispatch.now());
+    if (timeoutMs < 1) throw new FulcrumError(timeout('the increment did not finish').error);
+    const { changed, value, version, receipt } = await this.deps.updater.run(
+      key,
+      (current, { found }) => (ttlMs > 0 && found === creates ? undefined : this.#add(current)),
+      { ...this.options, timeoutMs, attempts: Number.MAX_SAFE_INTEGER, ttlMs: creates ? ttlMs : undefined },
+    );
+    return changed ? { key, value: Number(value), version: version!, receipt } : this.#update(!creates);
+  }
+
+  #add(current: unknown): unknown {
+    const { codec } = this.deps;
+    const encoded = current === undefined ? undefined : codec.encode(current);
+    const result = addTo({ value: encoded?.bytes ?? null, encoding: encoded?.encoding ?? 'bytes' }, this.increment);
+    if (typeof result === 'string') throw new FulcrumError(counterError(result));
+    return codec.decode(result.stored.value, result.stored.encoding);
+  }
+}

@@ -1,0 +1,113 @@
+/** Increments by real SDK clients against simulated nodes (docs/protocol.md rule 26). */
+import test from 'ava';
+import { check, renderVerdicts } from '../../../chaos/check.js';
+import { recordHistory } from '../../../chaos/record-history.js';
+import type { Client, FulcrumError } from '../../../src/index.js';
+import { SdkSimulation } from './sdk-simulation.js';
+
+/** Connects a client that sees only nodes of an older release, so that it falls back to compare-and-set. */
+const connectToOlder = (world: SdkSimulation): Promise<Client> => world.connect(undefined, {}, 10);
+
+for (const seed of [1, 2, 3, 4, 5, 6]) {
+  test(`increments apply once despite lost messages and crashes (seed ${seed})`, (t) =>
+    new SdkSimulation(seed, seed % 2 === 0 ? 'PA/EL' : 'PC/EC').run(async (world) => {
+      const { random, cluster } = world;
+      const values: number[] = [];
+      let unknown = 0;
+      const work = async (name: string): Promise<void> => {
+        const db = await world.connect(() => (random.chance(0.05) ? Infinity : random.around(20)));
+        for (let call = 0; call < 25; call += 1) {
+          await db.increment('n', 1, { opId: random.chance(0.3) ? name + call : undefined }).then(
+            ({ value }) => values.push(value),
+            (error: unknown) => (unknown += (error as FulcrumError).definite ? 0 : 1),
+          );
+        }
+      };
+      const crashEach = async (): Promise<void> => {
+        for (const node of cluster.nodes) {
+          await world.sleep(random.around(800));
+          node.crash();
+          await world.sleep(200);
+          node.start();
+        }
+        await world.sleep(3_000);
+      };
+      await Promise.all([work('a'), work('b'), work('c'), crashEach()]);
+      const { value: total } = await (await world.connect()).increment('n', 0);
+      t.true(values.length > 30 && values.every((value) => value <= total));
+      t.is(new Set(values).size, values.length);
+      t.true(total <= values.length + unknown);
+    }));
+}
+
+test('a burst of increments takes one round each and stops exactly at the bound', (t) =>
+  new SdkSimulation().run(async (world) => {
+    const db = await world.connect();
+    await db.put('stock', 150);
+    const calls = await Promise.allSettled(Array.from({ length: 200 }, () => db.increment('stock', -1, { min: 0 })));
+    const outcomes = calls.map((call) =>
+      call.status === 'fulfilled' ? call.value.receipt.rounds : (call.reason as FulcrumError).code,
+    );
+    t.is(outcomes.filter((outcome) => outcome === 1).length, 150);
+    t.is(outcomes.filter((outcome) => outcome === 'CONDITION_FAILED').length, 50);
+  }));
+
+test('an opId applies once across the native path and the fallback, in any order', (t) =>
+  new SdkSimulation().run(async (world) => {
+    const [native, fallback] = [await world.connect(), await connectToOlder(world)];
+    for (const [key, first, second] of [
+      ['a', native, fallback],
+      ['b', fallback, native],
+    ] as const) {
+      const options = { opId: key, max: 5, ttlMs: 60_000 };
+      const { version } = await first.increment(key, 5, options);
+      t.like(await second.increment(key, 5, options), { value: 5, version, receipt: { replayed: true } });
+      await t.throwsAsync(second.increment(key, 4, options), { code: 'OP_MISMATCH' });
+      t.like(await second.resolve(key, key), { outcome: 'applied', version });
+      await first.increment(key, -5);
+      t.like(await second.increment(key, 5, options), { value: NaN, version });
+      t.is((await first.get(key)).value, 0);
+    }
+    await Promise.all([native, fallback].map((db) => db.increment('c', 5, { opId: 'c' })));
+    t.is((await native.get('c')).value, 5);
+    await native.update('d', () => 1, { opId: 'd' });
+    await t.throwsAsync(native.increment('d', 1, { opId: 'd' }), { code: 'OP_MISMATCH' });
+  }));
+
+test('the fallback gives the same answers as the native path', (t) =>
+  new SdkSimulation().run(async (world) => {
+    const answers = async (db: Client, start: unknown): Promise<unknown[]> => {
+      await (start === undefined ? db.delete('k') : db.put('k', start));
+      const outcome = await db
+        .session()
+        .increment('k', 70, { min: 0, ttlMs: 60_000 })
+        .then(
+          ({ value }) => value,
+          (error: unknown) => (error as FulcrumError).code,
+        );
+      const { value, expiresAtMs } = await db.get('k');
+      return [outcome, value, expiresAtMs === undefined];
+    };
+    const [native, fallback] = [await world.connect(), await connectToOlder(world)];
+    for (const start of [undefined, 1, -71, 1.5, '7', '07', 7n, Buffer.from('-7'), null, {}, 2 ** 53 - 1])
+      t.deepEqual(await answers(fallback, start), await answers(native, start));
+  }));
+
+test('a recorded history is valid when increments return a counter to earlier values', (t) =>
+  new SdkSimulation().run(async (world) => {
+    const db = recordHistory(await world.connect());
+    await db.put('k', 1);
+    await t.throwsAsync(db.create('k', 2));
+    for (const by of [1, -1, 1]) {
+      await db.increment('k', by);
+      await db.get('k');
+    }
+    await t.throwsAsync(db.increment('k', 1, { max: 0 }));
+    await db.delete('k');
+    await db.session().increment('k');
+    await db.get('k');
+    const result = check(db.history, { replicas: 3 });
+    t.like(result, { verdict: 'valid', operations: 12 }, renderVerdicts(result));
+    const [stale] = db.history.filter(({ type, kind }) => type === 'ok' && kind === 'get');
+    t.is(check(db.history.with(-1, { ...stale!, time: db.history.at(-1)!.time })).verdict, 'invalid');
+  }));
