@@ -54,3 +54,10 @@ test.serial('put --ttl makes the value expire and rejects invalid durations', as
   t.true(await waitUntil(async () => (await run('get', 'short')).code === 1, 60_000));
   for (const ttl of ['30', 's', '0s', '-1s', '1w', '1 s']) t.is((await run('put', 'short', 'x', '--ttl', ttl)).code, 2);
 });
+
+test.serial('increment takes negative numbers, and exits with 1 outside the bounds', async (t) => {
+  t.like(shown(await run('increment', 'balance')), { value: 1 });
+  t.like(shown(await run('increment', 'balance', '-3', '--min', '-2')), { value: -2 });
+  t.is((await run('increment', 'balance', '-1', '--min', '-2')).code, 1);
+  t.is((await run('increment', 'balance', '1.5')).code, 2);
+});

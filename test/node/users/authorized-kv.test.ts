@@ -9,6 +9,8 @@ import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
 import { requestBatches } from '../../adapters/wire/arbitrary-frames.js';
 import { FakeKv } from '../../adapters/transport-harness.js';
 import { hash, keeper, known } from './user-registry-fixture.js';
+import { makeIncrement } from '../../../src/core/register/counter.js';
+import { makeOperation } from '../../../src/core/register/operation.js';
 
 const FRAMES = 100_000;
 const ADA = { name: 'ada', read: ['a'], write: ['ab'], admin: [], token: hash('ada:secret') };
@@ -85,5 +87,25 @@ test('a cached permission check does not authorize other keys, actions or users'
         t.is(inner.asked.length > before, may(users[user]!, isRead ? 'read' : 'write', key));
       }
     }),
+  );
+});
+
+test('an increment needs both read and write permission', (t) => {
+  const inner = new FakeKv();
+  const users = keeper({ known: known({ ...ADA, read: ['both', 'read'], write: ['both', 'write'] }) });
+  const who = users.identify({ token: 'ada:secret', certificate: undefined });
+  if ('code' in who) return t.fail();
+  const operation = makeOperation(
+    { time: 1, node: 'c', incarnation: '0123456789abcdef', sub: 0 },
+    'consensus',
+    makeIncrement(1),
+  );
+  for (const key of ['read', 'write', 'both']) {
+    const request = { kind: 'mutate', key, level: null, name: null, timeoutMs: 5, operation } as const;
+    new AuthorizedKv(inner, users).execute(request, () => undefined, { client: '', connection: '', who });
+  }
+  t.deepEqual(
+    inner.asked.map((request) => 'key' in request && request.key),
+    ['both'],
   );
 });

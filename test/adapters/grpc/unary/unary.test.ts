@@ -307,3 +307,14 @@ test('the error for a port in use includes the address', async (t) => {
   t.true(error.message.includes(server.address));
   await server.stop();
 });
+
+test('an increment defaults to 1 without bounds, and distinguishes 0 from an omitted field', async (t) => {
+  await withWire(async ({ kv: fake }, kv) => {
+    await replyTo(kv, 'Increment', { key: 'k' });
+    await replyTo(kv, 'Increment', { key: 'k', by: 0, min: -5, max: 0 });
+    t.like(fake.asked[0], { operation: { form: 'consensus', mutation: { by: 1, min: Number.MIN_SAFE_INTEGER } } });
+    t.like(fake.asked[1], { operation: { mutation: { by: 0, min: -5, max: 0 } } });
+    for (const wrong of [{ by: 2 ** 60 }, { min: 1, max: 0 }, { level: 'ONE' }])
+      t.is((await errorOf(kv, 'Increment', { key: 'k', ...wrong })).code, status.INVALID_ARGUMENT);
+  });
+});
