@@ -294,7 +294,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     // An operation ID from before the wait may be older than the history that the key's replicas keep.
     if (call.unresolved === 0) call.discardOperation();
     if (carrier === undefined) return this.#attempt(call);
-    if (!call.isSupportedBy(carrier)) return this.#reject(call, new FulcrumError(scanUnsupported().error));
+    if (!call.isSupportedBy(carrier)) return this.#reject(call, failures.unsupported(call));
     call.tries += 1;
     this.#send(call, carrier, now);
   }
