@@ -47,6 +47,7 @@ export interface BenchOptions {
   readonly startup?: boolean;
   readonly balancing?: boolean;
   readonly largeValues?: boolean;
+  readonly hotKey?: boolean;
   readonly scans?: boolean;
   /** Number of deleted keys that precede the first live item in the range read benchmark. */
   readonly deleted: number;
@@ -111,6 +112,7 @@ Examples:
   npm run bench -- --startup --keys 1000000
   npm run bench -- --balancing --markdown balancing.md
   npm run bench -- --large-values
+  npm run bench -- --hot-key
   npm run bench -- --peers --check-marks --markdown peers.md
   npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
   npm run bench -- --capacity --sizes 200000 --only gets,restart --data filled --baseline ../before
@@ -234,6 +236,7 @@ function withModes(command: Command): Command {
     .option('--startup', 'measure the restart time of a killed node that stores --keys keys')
     .option('--balancing', "compare the TCP load balancer (L4) with the SDK's routing by key (L7)")
     .option('--large-values', 'measure the throughput of 1 MiB puts with 1 to 64 concurrent callers')
+    .option('--hot-key', 'count failed puts to one key, and compare increment with update')
     .option('--scans', 'measure range reads with --keys keys and a tenth of them, and behind --deleted keys')
     .option('--deleted <number>', 'with --scans: deleted keys before the first live one', integer(1, KEYS_MAX), 30_000)
     .option('--peers', 'compare Fulcrum with Redis, etcd and NATS JetStream, if installed')

@@ -37,6 +37,7 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--startup': { flags: DATA },
   '--balancing': { flags: [...LOAD, ...CLUSTER, '--markdown'] },
   '--large-values': { flags: ['--seconds', '--seed', ...CLUSTER] },
+  '--hot-key': { flags: ['--seconds', '--policy'] },
   '--scans': { flags: [...LOAD, '--deleted', '--warmup', '--markdown'] },
   '--peers': { flags: [...COMPARISON, '--stores', '--only', '--concurrency'] },
   // --capacity accepts --baseline as an option, so its entry must come first.
@@ -61,6 +62,7 @@ const MODES: Readonly<Record<string, Mode>> = {
 export const MODE_DEFAULTS = {
   '--capacity': { seconds: 10 },
   '--growth': { nodes: 9 },
+  '--hot-key': { seconds: 4 },
   '--peers': { seconds: 0.8, rounds: 3, warmup: 15 },
   '--scans': { keys: 1_000_000, seconds: 5, warmup: 10 },
 } as const;

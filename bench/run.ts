@@ -17,6 +17,7 @@ import { bareLines, measureBare } from './measures/bare.js';
 import { liveCostLines, measureLiveCost } from './measures/monitoring-overhead.js';
 import { pagingSvg } from './report/paging-chart.js';
 import { profileCases } from './measures/profile-cases.js';
+import { hotKeyLines, measureHotKey } from './hot-key/hot-key.js';
 import { largeValuesLines, measureLargeValues } from './large-values.js';
 import { measureRebalancing, rebalancingLines } from './measures/rebalancing.js';
 import { measurePeers } from './measures/peers.js';
@@ -59,6 +60,7 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
   ['bare', (options) => awaitAndPrint(options, measureBare(options), bareLines)],
   ['startup', (options) => awaitAndPrint(options, measureStartup(options), startupLines)],
   ['largeValues', (options) => awaitAndPrint(options, measureLargeValues(options), largeValuesLines)],
+  ['hotKey', (options) => awaitAndPrint(options, measureHotKey(options), hotKeyLines)],
   ['growth', growth],
   ['balancing', balancing],
   ['scans', scans],

@@ -13,7 +13,7 @@ const WITH_MARKDOWN = [
 ];
 const WITHOUT_MARKDOWN = [
   ...['--live-cost', '--changes', '--security', '--edge', '--moving', '--lost-disk', '--endurance 1', '--redis'],
-  ...['--bare', '--startup', '--large-values', '--profile out'],
+  ...['--bare', '--startup', '--large-values', '--hot-key', '--profile out'],
 ];
 const MODES = [...WITH_MARKDOWN, ...WITHOUT_MARKDOWN];
 

@@ -60,11 +60,14 @@ export class WriteRouter implements ForwardingNode {
     if (reachable < Math.max(majority(homes.length), requiredReplicas(level, homes.length))) return undefined;
     const target = homes.find((id) => id === node || this.#isUsable(id, startedMs))!;
     if (target === node || !context.links.supports(target, 'writeForwarding')) return undefined;
-    const isWorthwhile =
-      request.name !== null ||
-      context.links.clocks.baseRoundTripMs(target) < FAR_MS ||
-      this.#isContended(request, target);
+    const isWorthwhile = request.name !== null || this.#isQuick(target) || this.#isContended(request, target);
     return isWorthwhile ? target : undefined;
+  }
+
+  /** Whether the replica is near, and is not warming up after a restart. */
+  #isQuick(replica: string): boolean {
+    const { links } = this.context;
+    return links.clocks.baseRoundTripMs(replica) < FAR_MS && !links.isCold(replica);
   }
 
   #isUsable(replica: string, nowMs: number): boolean {
