@@ -48,7 +48,7 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
       cut n1>n2 n3>n2
       a: put x 1 within 600ms via n2        => waiting
       run 1s
-      a                                     => OUTCOME_UNKNOWN
+      a                                     => OUTCOME_UNKNOWN (unknown)
       r: get x via n1                       => 1 linearizable
     `,
   },
