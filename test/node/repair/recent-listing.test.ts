@@ -8,7 +8,7 @@ for (let count = 0; KEYS.length < 30; count += 1) if (leafAt(leafHashOf(`k${coun
 
 /** Lets n3 miss writes to some keys and receive later ones to others. Reports how anti-entropy then repairs it. */
 function repair(missed: number, later: number, wireVersion?: number): { stale: string[]; longestListing: number } {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const { network, timeline } = cluster;
   for (const { transport } of cluster.members.values()) transport.version = wireVersion ?? transport.version;
   for (const key of KEYS.slice(1)) cluster.written('n1', key, 'before', 'ALL');

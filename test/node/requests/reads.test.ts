@@ -16,7 +16,7 @@ function straggler(cluster: TestCluster, key: string): void {
 }
 
 test('a quorum read of matching replicas takes one round and writes nothing', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   const { version } = cluster.written('n1', key, 'v', 'ALL');
   cluster.network.log.length = 0;
@@ -28,7 +28,7 @@ test('a quorum read of matching replicas takes one round and writes nothing', (t
 });
 
 test('replicas that disagree are brought to the highest ballot before the read is answered', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   straggler(cluster, key);
   const read = cluster.value(cluster.get('n1', key));
@@ -39,7 +39,7 @@ test('replicas that disagree are brought to the highest ballot before the read i
 });
 
 test('read repair falls back to a consensus round if replicas have promised a higher ballot', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   straggler(cluster, key);
   cluster.network.passes = ({ from, frame }) => from !== 'n3' || frame.kind === 'prepare' || frame.kind === 'heartbeat';
@@ -52,7 +52,7 @@ test('read repair falls back to a consensus round if replicas have promised a hi
 });
 
 test('read repair falls back to a consensus round if one replica rejects it and another is silent', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   straggler(cluster, key);
   cluster.network.passes = ({ from, to, frame }) =>
@@ -64,7 +64,7 @@ test('read repair falls back to a consensus round if one replica rejects it and 
 });
 
 test('a read that expires during a consensus round fails with TIMEOUT without crashing the node', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   straggler(cluster, key);
   cluster.network.passes = ({ from, frame }) => from === 'n3' && frame.kind === 'prepare';
@@ -78,7 +78,7 @@ test('a read that expires during a consensus round fails with TIMEOUT without cr
 });
 
 test('a read waits until the local record is durable', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'old', 'ALL');
   const { store } = cluster.of('n2');
@@ -92,7 +92,7 @@ test('a read waits until the local record is durable', (t) => {
 });
 
 test('a read at ONE is served locally and immediately, with eventual consistency', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
   cluster.network.log.length = 0;
@@ -103,7 +103,7 @@ test('a read at ONE is served locally and immediately, with eventual consistency
 });
 
 test('a read at ALL queries every replica', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
   const read = cluster.value(cluster.get('n2', key, { level: 'ALL' }));
@@ -111,7 +111,7 @@ test('a read at ALL queries every replica', (t) => {
 });
 
 test('a read asks the third replica when the second does not answer', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
   cluster.network.passes = ({ from, to }) => from !== 'n3' && to !== 'n3';
@@ -122,7 +122,7 @@ test('a read asks the third replica when the second does not answer', (t) => {
 });
 
 test('a read fails immediately with UNAVAILABLE if its replicas disconnect', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v');
   cluster.network.disconnect('n1', 'n3');
@@ -134,7 +134,7 @@ test('a read fails immediately with UNAVAILABLE if its replicas disconnect', (t)
 });
 
 test('an expired value is absent only once its tombstone is written', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   const put = cluster.mutated(cluster.put('n1', key, 'v', { ttlMs: 1_000, level: 'ALL' }));
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'v');
@@ -147,7 +147,7 @@ test('an expired value is absent only once its tombstone is written', (t) => {
 });
 
 test('a read at ONE checks expiry against the local clock and reports eventual consistency', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ forwardsWrites: false });
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n1', key, 'v', { ttlMs: 1_000, level: 'ALL' }));
   cluster.timeline.advance(2_000);
