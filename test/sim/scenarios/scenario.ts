@@ -310,7 +310,7 @@ class Scenario {
   }
 
   #request(label: string, words: readonly string[]): Request {
-    const [verb = '', name = '', value = ''] = words;
+    const [verb = '', name = ''] = words;
     const key = this.#key;
     const level = levelOf(words);
     const timeoutMs = milliseconds(after('within', words) ?? '5s');
@@ -318,13 +318,7 @@ class Scenario {
     checkKey(name);
     if (verb === 'get') return { kind: 'get', key, level, timeoutMs, allowStale: false };
     const expect = this.#expectation(after('if', words));
-    const ttlMs = milliseconds(after('ttl', words) ?? '0ms');
-    const mutation: Mutation =
-      verb === 'delete'
-        ? { kind: 'delete', expect }
-        : verb === 'increment'
-          ? makeIncrement(Number(value), { min: Number(after('min', words) ?? -Infinity) }, ttlMs)
-          : { kind: 'put', value: Buffer.from(value), encoding: 'bytes', ttlMs, expect };
+    const mutation = mutationOf(words, expect);
     const offset = milliseconds(after('minted', words) ?? '0ms');
     const time = EPOCH + Math.round((this.#cluster.scheduler.nowMs + offset) * 1_000);
     const incarnation = Buffer.from(label.padEnd(8, '.')).toString('hex').slice(0, 16);
@@ -365,4 +359,13 @@ class Scenario {
     scheduler.atTime(forMs, undefined, () => undefined);
     this.#cluster.run(scheduler.nowMs + forMs, done);
   }
+}
+
+function mutationOf(words: readonly string[], expect: Expectation | null): Mutation {
+  const [verb, , value = ''] = words;
+  const ttlMs = milliseconds(after('ttl', words) ?? '0ms');
+  if (verb === 'delete') return { kind: 'delete', expect };
+  if (verb === 'increment')
+    return makeIncrement(Number(value), { min: Number(after('min', words) ?? -Infinity) }, ttlMs);
+  return { kind: 'put', value: Buffer.from(value), encoding: 'bytes', ttlMs, expect };
 }

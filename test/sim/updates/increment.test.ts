@@ -17,7 +17,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
       const work = async (name: string): Promise<void> => {
         const db = await world.connect(() => (random.chance(0.05) ? Infinity : random.around(20)));
         for (let call = 0; call < 25; call += 1) {
-          await db.increment('n', 1, { opId: random.chance(0.3) ? name + call : undefined }).then(
+          await db.increment('n', 1, { opId: random.chance(0.3) ? `${name}${call}` : undefined }).then(
             ({ value }) => values.push(value),
             (error: unknown) => (unknown += (error as FulcrumError).definite ? 0 : 1),
           );

@@ -216,17 +216,20 @@ function countBits(bits: readonly number[]): Counts {
     if ((word & KNOWN) !== 0) counts.versions += 1;
     if ((word & AFTER) !== 0) counts.seenBallots += 1;
     if ((word & AFTER) !== 0 && kind === GET) counts.versions += 1;
-    if (kind !== PUT && kind !== DELETE) continue;
-    counts.mutations += 1;
-    if ((word & INCREMENT) !== 0) counts.increments += 1;
-    else if (kind === PUT) counts.puts += 1;
-    if ((word & EXPIRES) !== 0) counts.ttls += 1;
-    if ((word & EXPECT_VERSION) !== 0) counts.versions += 1;
-    if ((word & NAMED) !== 0) counts.names += 1;
-    if ((word & EXPECT_ABSENT) !== 0 && (word & EXPECT_VERSION) !== 0)
-      throw new CodecError('a write cannot have both an ifAbsent and an ifVersion condition');
+    if (kind === PUT || kind === DELETE) countMutation(word, counts);
   }
   return counts;
+}
+
+function countMutation(word: number, counts: Counts): void {
+  counts.mutations += 1;
+  if ((word & INCREMENT) !== 0) counts.increments += 1;
+  else if ((word & KIND_BITS) === PUT) counts.puts += 1;
+  if ((word & EXPIRES) !== 0) counts.ttls += 1;
+  if ((word & EXPECT_VERSION) !== 0) counts.versions += 1;
+  if ((word & NAMED) !== 0) counts.names += 1;
+  if ((word & EXPECT_ABSENT) !== 0 && (word & EXPECT_VERSION) !== 0)
+    throw new CodecError('a write cannot have both an ifAbsent and an ifVersion condition');
 }
 
 function usedBits(word: number): number {
