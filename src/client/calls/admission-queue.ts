@@ -12,7 +12,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
 import * as failures from '../failures.js';
 import type { TrafficClass } from '../resilience/fair-queue.js';
-import type { RateWaits } from './rate-waits.js';
+import type { Pacing } from './pacing.js';
 import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
 /** Refusals are delayed so that callers that retry in a tight loop cannot starve admitted calls of CPU time. */
@@ -41,9 +41,7 @@ export interface AdmissionOptions {
 }
 
 export interface AdmissionHandler {
-  readonly waits: RateWaits;
-  /** Restarts the timeout of a call that may outwait a node's rate limit, if one applies. Returns whether it did. */
-  extendIfPaced(call: Call): boolean;
+  readonly pacing: Pacing;
   /** Called when the call is admitted and should be sent. */
   begin(call: Call): void;
   /** Called when the call joins the queue, where it may wait until its deadline. */
@@ -145,7 +143,7 @@ export class AdmissionQueue {
       this.events.emit({ kind: 'throttle', operation: call.title, waiting: throttle.waiting });
     }
     call.phase = 'throttled';
-    const { waits } = this.keeper;
+    const { waits } = this.keeper.pacing;
     const timeoutMs = Math.max(0, waits.latestMs(call) - this.clock.monotonicMs());
     throttle.takeFor(call.traffic, cost, timeoutMs, call.signal ?? undefined).then(
       () => {
@@ -182,7 +180,7 @@ export class AdmissionQueue {
     if (line.isEmpty && this.#hasCapacityFor(call)) return this.#begin(call);
     if (background !== undefined) this.#backgroundLines.add(background);
     const refusal = isLarge(call) ? this.#large.refusal(call, false, this.clock.monotonicMs()) : undefined;
-    if (refusal !== undefined && !this.keeper.extendIfPaced(call)) this.#refuse(call, refusal);
+    if (refusal !== undefined && !this.keeper.pacing.extendIfPaced(call)) this.#refuse(call, refusal);
     else if (line.join(call)) this.keeper.wait(call);
     else this.keeper.rejectUnsent(call, failures.queueIsFull(call, line.size));
   }
@@ -243,7 +241,7 @@ export class AdmissionQueue {
 
   /** Decides whether to send, hold or fail the call at the front of a queue. */
   #decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
-    if (this.keeper.extendIfPaced(call)) return 'send';
+    if (this.keeper.pacing.extendIfPaced(call)) return 'send';
     if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
     if (this.#background.has(call.traffic)) return 'send';
     if (this.#blocked.size >= BLOCKED_MAX) return 'hold';

@@ -1,7 +1,7 @@
 /** Executes calls: routes and sends attempts, retries, hedges, and settles each call exactly once. */
 import type { Micros } from '../../core/register/ballot.js';
 import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
-import { FulcrumError, type ErrorDetails } from '../../core/errors.js';
+import { FulcrumError } from '../../core/errors.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
 import { withoutReservation } from '../../core/reservation.js';
 import { Aborts } from './aborts.js';
@@ -31,14 +31,11 @@ import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } fr
 import { noteRefusal, Retries, type FailureReason } from './retries.js';
 import { Straggler, Stragglers, notePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
 import { CachedClock } from './cached-clock.js';
-import { Pacing } from './pacing.js';
-import { RateWaits } from './rate-waits.js';
+import { Pacing, isRateLimit, type PacingOptions } from './pacing.js';
 import { SlowTransfers } from './slow-transfers.js';
 
-export interface EngineOptions extends NodesSettings, AdmissionOptions, ObserverOptions {
+export interface EngineOptions extends NodesSettings, AdmissionOptions, ObserverOptions, PacingOptions {
   readonly attemptTimeoutMs: number;
-  readonly timeoutMs: number;
-  readonly waitForRateLimit: boolean;
   readonly lingerMs: number;
   readonly hedge: HedgeSettings;
   readonly retryBudget: RetryBudgetOptions;
@@ -50,13 +47,10 @@ export class Engine implements AttemptSink, AdmissionHandler {
   readonly nodes: NodePool;
   readonly events: Events;
   readonly transfers: SlowTransfers;
-  readonly waits = new RateWaits();
+  readonly pacing: Pacing;
   /** The number of writes that were sent and have ended, successfully or not. */
   writesEnded = 0;
   readonly #attemptTimeoutMs: number;
-  readonly #timeoutMs: number;
-  readonly #waitsForRateLimit: boolean;
-  readonly #pacing: Pacing;
   readonly #time: ClusterClock;
   readonly #deadlines: TimerWheel<Call | Straggler>;
   readonly #admission: AdmissionQueue;
@@ -74,23 +68,20 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   constructor(options: EngineOptions, parts: EngineDeps) {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
-    this.transfers = new SlowTransfers(options.attemptTimeoutMs, this.waits);
-    this.#timeoutMs = options.timeoutMs;
-    this.#waitsForRateLimit = options.waitForRateLimit;
-    this.#pacing = new Pacing({
-      clock: parts.clock,
-      random: parts.random,
-      waits: this.waits,
-      wait: (call, untilMs) =>
-        untilMs === Infinity ? this.#deadlines.cancel(call) : this.#deadlines.schedule(call, untilMs),
-      send: (call, carrier) => this.#sendPaced(call, carrier),
-      fail: (call, error) => this.#reject(call, failures.outcomeOf(call, error)),
-    });
     this.events = new Events(parts.clock);
     this.#clock = new CachedClock(parts.clock);
     this.#observers = new Observers(options, parts.clock, () => this.nodes.clusterName);
     this.#time = new ClusterClock(parts.client, () => parts.random.hex64());
     this.#deadlines = new TimerWheel<Call | Straggler>(parts.clock, (entry) => this.#expired(entry));
+    this.pacing = new Pacing(options, {
+      ...parts,
+      deadlines: this.#deadlines,
+      otherReplica: (call) => this.nodes.routeHedge(call, this.now()),
+      retried: (call, reason, pauseMs) => this.#observers.retried(this.events, call, reason, pauseMs),
+      send: (call, carrier) => this.#attempt(call, this.exactNow(), carrier),
+      fail: (call, error) => this.#reject(call, failures.outcomeOf(call, error)),
+    });
+    this.transfers = new SlowTransfers(options.attemptTimeoutMs, this.pacing.waits);
     this.#admission = new AdmissionQueue(options, parts.clock, this.events, this);
     this.#retries = new Retries(options.retryBudget, parts.random);
     this.#hedging = new Hedging(options.hedge);
@@ -121,12 +112,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
       call.deadlineMs = this.transfers.extended(call.deadlineMs);
       call.deadlineMaxMs = now + OPERATION_LIFETIME_MS;
     }
-    if (isExtendable || (this.#waitsForRateLimit && call.traffic !== 'lease' && call.traffic !== 'lock')) {
-      // The calls of a batch or page share a deadline, which the waits of earlier calls may have used up.
-      const isShared = call.traffic === 'batch' || call.traffic === 'scan';
-      if (isShared) call.deadlineMs = this.waits.extended(call.deadlineMs);
-      call.restartedTimeoutMs = isShared ? this.#timeoutMs : Math.min(call.deadlineMs - now, OPERATION_LIFETIME_MS);
-    }
+    this.pacing.started(call, isExtendable, now);
     this.#observers.started(call, now);
     if (signal !== undefined) {
       if (signal.aborted) return this.rejectUnsent(call, failures.aborted(call, signal.reason));
@@ -145,7 +131,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#closed ??= new Promise<void>((resolve) => {
       this.#drained = resolve;
       this.#admission.close();
-      this.#pacing.close();
+      this.pacing.close();
       this.#checkDrained();
     });
     return this.#closed;
@@ -157,12 +143,6 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   wait(call: Call): void {
     this.#deadlines.schedule(call, call.deadlineMs);
-  }
-
-  extendIfPaced(call: Call): boolean {
-    if (call.restartedTimeoutMs === 0 || !this.#pacing.isActive(this.now())) return false;
-    call.restartTimeout(this.now());
-    return true;
   }
 
   waited(call: Call): void {
@@ -188,11 +168,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   replied(attempt: Attempt, reply: Reply): void {
     const { call } = attempt;
-    const outcome = classifyReply(reply);
-    const wasOut = this.#report(attempt, outcome);
-    if (outcome === 'answered') this.waits.answered(attempt, this.now());
-    if (reply.kind === 'error' && isRateLimit(reply.error)) this.#pacing.refused(attempt, reply.error, this.now());
-    else this.#pacing.accepted(attempt.carrier);
+    const wasOut = this.#report(attempt, classifyReply(reply));
+    this.pacing.replied(attempt, reply, this.now());
     this.transfers.replied(attempt, reply, this.now());
     if (call.phase === 'ended') return;
     if (reply.kind === 'error') return this.#refused(attempt, reply, wasOut);
@@ -216,12 +193,10 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (call.phase !== 'ended') this.#reject(call, failures.outcomeOf(call, failures.outOfTime(call)));
   }
 
-  #attempt(call: Call): void {
-    const now = this.now();
-    const carrier = this.nodes.route(call, now);
-    // A lease renewal queues only once it is refused, because the pause may be for a far more expensive call.
-    if (carrier !== undefined && call.traffic !== 'lease' && this.#pacing.limits(carrier, now))
-      return this.#pacing.hold(call, carrier, now);
+  /** @param granted - the node at which the call's turn has come, after a wait for its rate limit */
+  #attempt(call: Call, now = this.now(), granted?: AttemptChannel): void {
+    const carrier = granted ?? this.nodes.route(call, now);
+    if (granted === undefined && carrier !== undefined && this.pacing.holds(call, carrier, now)) return;
     call.tries += 1;
     if (carrier !== undefined && !call.isSupportedBy(carrier)) return this.#reject(call, failures.unsupported(call));
     if (carrier !== undefined) return void this.#send(call, carrier, now);
@@ -230,15 +205,12 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.isSequel) {
       // A burst of calls can open the circuit breakers of healthy nodes. So a call that was queued waits for the
       // breakers to close, unless those nodes are disconnected.
-      if (!call.wasQueued || !this.#areConnected(refusal.missing)) return this.#reject(call, refusal);
+      const missing = this.nodes.members.filter(({ id }) => refusal.missing?.includes(id) === true);
+      if (!call.wasQueued || missing.some(({ pipe }) => pipe?.open !== true)) return this.#reject(call, refusal);
       this.#admission.block(call);
     }
     if (this.nodes.mayReturn(call, now)) call.tries -= 1;
     this.#retryOrFail(call, refusal, 'nobody');
-  }
-
-  #areConnected(ids: readonly string[] = []): boolean {
-    return this.nodes.members.every(({ id, pipe }) => !ids.includes(id) || pipe?.open === true);
   }
 
   #send(call: Call, carrier: AttemptChannel, now: number): Attempt {
@@ -265,38 +237,14 @@ export class Engine implements AttemptSink, AdmissionHandler {
     notePushback(attempt, error, this.now());
     const isCutOff = this.nodes.noteCutOff(attempt, error, this.now());
     if (error.definite) call.unresolved -= 1;
+    if (isRateLimit(error) && !hasPendingAttempt(call)) this.#retries.ended(call);
     if (failures.isAnswer(error.code)) {
       this.#retries.succeeded();
       this.#reject(call, toAnswerError(reply));
     } else if (!wasOut || hasPendingAttempt(call)) return;
-    else if (isRateLimit(error)) this.#throttled(attempt, error);
+    else if (isRateLimit(error)) this.pacing.retry(attempt, error, this.now());
     else if (error.code === 'TOO_OLD') this.#startOver(call, new FulcrumError(error));
     else this.#retryOrFail(call, new FulcrumError(error), noteRefusal(call, error, isCutOff));
-  }
-
-  /** Handles a refusal by a node's rate limit. A read moves to a replica with capacity, and other calls wait. */
-  #throttled(attempt: Attempt, error: ErrorDetails): void {
-    const { call, carrier } = attempt;
-    const now = this.now();
-    const other = call.operation === 'get' && call.target === null ? this.nodes.routeHedge(call, now) : undefined;
-    const moves = other !== undefined && !this.#pacing.limits(other, now);
-    if (!call.wasPaced) this.#noteRetry(call, new FulcrumError(error), moves ? 0 : (error.retryAfterMs ?? 0));
-    if (!attempt.isHedge) call.tries -= 1;
-    if (call.last === attempt) call.last = attempt.previous;
-    this.#retries.ended(call);
-    if (moves) this.#sendPaced(call, other);
-    else this.#pacing.hold(call, carrier, now);
-  }
-
-  #sendPaced(call: Call, carrier: AttemptChannel | undefined): void {
-    const now = this.exactNow();
-    this.#deadlines.cancel(call);
-    // An operation ID from before the wait may be older than the history that the key's replicas keep.
-    if (call.unresolved === 0) call.discardOperation();
-    if (carrier === undefined) return this.#attempt(call);
-    if (!call.isSupportedBy(carrier)) return this.#reject(call, failures.unsupported(call));
-    call.tries += 1;
-    this.#send(call, carrier, now);
   }
 
   /**
@@ -319,7 +267,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   #retryOrFail(call: Call, failure: FulcrumError, why: FailureReason = 'refused'): void {
     const pauseMs = this.#retries.next(call, failure, why, this.now(), this.#admission.inFlight);
     if (pauseMs === undefined) return this.#reject(call, failures.outcomeOf(call, failure));
-    if (!call.isOwing && why !== 'nobody') this.#noteRetry(call, failure, pauseMs);
+    if (!call.isOwing && why !== 'nobody') this.#observers.retried(this.events, call, failure, pauseMs);
     if (pauseMs === 0) return this.#attempt(call);
     call.phase = 'pausing';
     this.#deadlines.schedule(call, this.now() + pauseMs);
@@ -330,8 +278,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
       this.#stragglers.drop(entry);
       this.#report(entry.attempt, 'failed');
       entry.attempt.carrier.forget(entry.attempt);
-    } else if (entry.phase === 'paced') this.#pacing.expire(entry);
-    else if (entry.phase === 'inLine' && this.extendIfPaced(entry)) this.wait(entry);
+    } else if (entry.phase === 'paced') this.pacing.expire(entry);
+    else if (entry.phase === 'inLine' && this.pacing.extendIfPaced(entry)) this.wait(entry);
     else if (entry.phase === 'inLine') this.rejectUnsent(entry, failures.outOfTime(entry));
     else if (entry.phase === 'asked') this.#overdue(entry);
     else if (entry.phase !== 'pausing') return;
@@ -364,7 +312,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (delayMs === undefined || waitedMs < delayMs) return;
     const carrier = this.nodes.routeHedge(call, now);
     call.hedges += 1;
-    if (carrier === undefined || !call.isSupportedBy(carrier) || this.#pacing.limits(carrier, now)) return;
+    if (carrier === undefined || !call.isSupportedBy(carrier) || this.pacing.limits(carrier, now)) return;
     if (!this.#retries.tryHedge(call, this.#admission.inFlight)) return;
     const { name: node } = carrier;
     if (this.events.isHeard) this.events.emit({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
@@ -396,7 +344,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   #finish(call: Call, error?: FulcrumError): void {
     if (call.mutates) this.writesEnded += 1;
-    if (call.phase === 'paced') this.#pacing.remove(call);
+    if (call.phase === 'paced') this.pacing.remove(call);
     call.phase = 'ended';
     this.#observers.ended(call, error, this.now());
     this.#deadlines.cancel(call);
@@ -428,13 +376,6 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (reply.kind === 'value' || reply.kind === 'mutated') this.nodes.answeredBy(reply.receipt.replicas, this.now());
   }
 
-  #noteRetry(call: Call, reason: FulcrumError, pauseMs: number): void {
-    this.#observers.meters.retries += 1;
-    if (!this.events.isHeard) return;
-    const node = call.last?.carrier.name;
-    this.events.emit({ kind: 'retry', operation: call.title, node, attempt: call.tries, pauseMs, reason });
-  }
-
   #checkDrained(): void {
     if (this.#drained === undefined || !this.#admission.isEmpty) return;
     this.#deadlines.stop();
@@ -442,8 +383,4 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#drained();
     this.#drained = undefined;
   }
-}
-
-function isRateLimit({ code, definite, retryable }: ErrorDetails): boolean {
-  return code === 'THROTTLED' && definite && retryable;
 }

@@ -1,4 +1,5 @@
 /** Reports the start and end of each call to the client's metrics and to the `onCall` hook. */
+import type { Events } from '../events.js';
 import { parseAddress } from '../../core/cluster-file/address.js';
 import type { ErrorCode, FulcrumError } from '../../core/errors.js';
 import { LatencyCounts } from '../../core/live/latency-counts.js';
@@ -28,6 +29,13 @@ export class Observers {
   ) {
     this.#counts = metrics;
     this.#hook = onCall;
+  }
+
+  retried(events: Events, call: Call, reason: FulcrumError, pauseMs: number): void {
+    this.meters.retries += 1;
+    if (!events.isHeard) return;
+    const node = call.last?.carrier.name;
+    events.emit({ kind: 'retry', operation: call.title, node, attempt: call.tries, pauseMs, reason });
   }
 
   started(call: Call, nowMs: number): void {

@@ -1,27 +1,54 @@
 /** Makes calls wait for the rate limits of nodes. Such a wait uses neither an attempt nor the retry budget. */
+import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { FulcrumError, type ErrorDetails } from '../../core/errors.js';
 import type { Attempt, AttemptChannel, Call } from '../call.js';
+import type { Reply } from '../../core/request.js';
+import type { TimerWheel } from '../timer-wheel.js';
+import { classifyReply } from './attempt-outcomes.js';
 import { NodePacer, type PacerDeps } from './node-pacer.js';
-import type { RateWaits } from './rate-waits.js';
+import { RateWaits } from './rate-waits.js';
+
+export interface PacingOptions {
+  readonly timeoutMs: number;
+  readonly waitForRateLimit: boolean;
+}
 
 interface PacingDeps extends Omit<PacerDeps, 'release'> {
-  readonly waits: RateWaits;
-  /** Sets the time, which may be Infinity, at which `expire` must be called for a waiting call. */
-  readonly wait: (call: Call, untilMs: number) => void;
+  /** Its owner must call `expire` when the timer of a paced call fires. */
+  readonly deadlines: Pick<TimerWheel<Call>, 'schedule' | 'cancel'>;
+  readonly otherReplica: (call: Call) => AttemptChannel | undefined;
+  readonly retried: (call: Call, reason: FulcrumError, pauseMs: number) => void;
   /** Sends the call to the node, or routes it again if no node is given. */
   readonly send: (call: Call, carrier: AttemptChannel | undefined) => void;
   readonly fail: (call: Call, error: FulcrumError) => void;
 }
 
 export class Pacing {
+  readonly waits = new RateWaits();
   readonly #pacers = new Map<AttemptChannel, NodePacer>();
 
-  constructor(private readonly deps: PacingDeps) {}
+  constructor(
+    private readonly options: PacingOptions,
+    private readonly deps: PacingDeps,
+  ) {}
 
-  /** Whether any node is limiting this client. */
-  isActive(nowMs: number): boolean {
-    for (const carrier of this.#pacers.keys()) if (this.limits(carrier, nowMs)) return true;
-    return false;
+  /** Decides whether a new call may wait for rate limits beyond its timeout. */
+  started(call: Call, isExtendable: boolean, nowMs: number): void {
+    const { timeoutMs, waitForRateLimit } = this.options;
+    if (!isExtendable && (!waitForRateLimit || call.traffic === 'lease' || call.traffic === 'lock')) return;
+    // The calls of a batch or page share a deadline, which the waits of earlier calls may have used up.
+    const isShared = call.traffic === 'batch' || call.traffic === 'scan';
+    if (isShared) call.deadlineMs = this.waits.extended(call.deadlineMs);
+    call.restartedTimeoutMs = isShared ? timeoutMs : Math.min(call.deadlineMs - nowMs, OPERATION_LIFETIME_MS);
+  }
+
+  /** Restarts the timeout of a call that may outwait a node's rate limit, if one applies. Returns whether it did. */
+  extendIfPaced(call: Call): boolean {
+    if (call.restartedTimeoutMs === 0) return false;
+    const nowMs = this.deps.clock.monotonicMs();
+    const isPaced = [...this.#pacers.keys()].some((carrier) => this.limits(carrier, nowMs));
+    if (isPaced) call.restartTimeout(nowMs);
+    return isPaced;
   }
 
   limits(carrier: AttemptChannel, nowMs: number): boolean {
@@ -32,11 +59,33 @@ export class Pacing {
     return false;
   }
 
-  accepted(carrier: AttemptChannel): void {
-    this.#pacers.get(carrier)?.accepted();
+  /** Takes over a call whose node is limiting this client. Returns false if the call can be sent now. */
+  holds(call: Call, carrier: AttemptChannel, nowMs: number): boolean {
+    // A lease renewal queues only once it is refused, because the pause may be for a far more expensive call.
+    if (call.traffic === 'lease' || !this.limits(carrier, nowMs)) return false;
+    this.#hold(call, carrier, nowMs);
+    return true;
   }
 
-  refused({ call, carrier }: Attempt, refusal: ErrorDetails, nowMs: number): void {
+  replied(attempt: Attempt, reply: Reply, nowMs: number): void {
+    if (classifyReply(reply) === 'answered') this.waits.answered(attempt, nowMs);
+    if (reply.kind === 'error' && isRateLimit(reply.error)) this.#refused(attempt, reply.error, nowMs);
+    else this.#pacers.get(attempt.carrier)?.accepted();
+  }
+
+  /** Continues a call that a rate limit refused. A read moves to a replica with capacity, and other calls wait. */
+  retry(attempt: Attempt, error: ErrorDetails, nowMs: number): void {
+    const { call, carrier } = attempt;
+    const other = call.operation === 'get' && call.target === null ? this.deps.otherReplica(call) : undefined;
+    const moves = other !== undefined && !this.limits(other, nowMs);
+    if (!call.wasPaced) this.deps.retried(call, new FulcrumError(error), moves ? 0 : (error.retryAfterMs ?? 0));
+    if (!attempt.isHedge) call.tries -= 1;
+    if (call.last === attempt) call.last = attempt.previous;
+    if (moves) this.#send(call, other);
+    else this.#hold(call, carrier, nowMs);
+  }
+
+  #refused({ call, carrier }: Attempt, refusal: ErrorDetails, nowMs: number): void {
     const pacer =
       this.#pacers.get(carrier) ?? new NodePacer(carrier, refusal, { ...this.deps, release: this.#release });
     this.#pacers.set(carrier, pacer);
@@ -44,12 +93,13 @@ export class Pacing {
   }
 
   /** Queues a call for a node that limits this client, or fails the call if it cannot wait for the pause to end. */
-  hold(call: Call, carrier: AttemptChannel, nowMs: number): void {
+  #hold(call: Call, carrier: AttemptChannel, nowMs: number): void {
     const pacer = this.#pacers.get(carrier)!;
-    const latestMs = this.deps.waits.latestMs(call);
+    const latestMs = this.waits.latestMs(call);
     if (pacer.pausedUntilMs > latestMs || (call.wasPaced && pacer.isStalled(nowMs))) return this.#fail(call, pacer);
     call.phase = 'paced';
-    this.deps.wait(call, latestMs);
+    if (latestMs === Infinity) this.deps.deadlines.cancel(call);
+    else this.deps.deadlines.schedule(call, latestMs);
     pacer.add(call);
   }
 
@@ -72,11 +122,22 @@ export class Pacing {
 
   readonly #release = (call: Call, pacer: NodePacer): void => {
     const nowMs = this.deps.clock.monotonicMs();
-    if (this.deps.waits.resume(call, nowMs)) this.deps.send(call, pacer.isUsable(nowMs) ? pacer.carrier : undefined);
+    if (this.waits.resume(call, nowMs)) this.#send(call, pacer.isUsable(nowMs) ? pacer.carrier : undefined);
     else this.#fail(call, pacer);
   };
+
+  #send(call: Call, carrier: AttemptChannel | undefined): void {
+    this.deps.deadlines.cancel(call);
+    // An operation ID from before the wait may be older than the history that the key's replicas keep.
+    if (call.unresolved === 0) call.discardOperation();
+    this.deps.send(call, carrier);
+  }
 
   #fail(call: Call, { refusal }: NodePacer): void {
     this.deps.fail(call, new FulcrumError(refusal));
   }
+}
+
+export function isRateLimit({ code, definite, retryable }: ErrorDetails): boolean {
+  return code === 'THROTTLED' && definite && retryable;
 }

@@ -1,16 +1,19 @@
 /** The reads and writes of locks, which queue apart from the application's calls. */
 import type { Waiter } from '../calls/calls.js';
 import type { Dispatch } from '../calls/dispatch.js';
-import type { GetOptions } from '../calls/options.js';
+import type { DeleteOptions, GetOptions } from '../calls/options.js';
 import { expectationOf } from '../calls/writes.js';
 import type { KeyCalls } from '../key-calls.js';
-import type { GetResult } from '../results.js';
+import type { GetResult, MutateResult } from '../results.js';
 
-export type LockCalls = Pick<KeyCalls, 'get' | 'compareAndSet' | 'delete'>;
+export interface LockCalls extends Pick<KeyCalls, 'compareAndSet'> {
+  get<T = unknown>(key: string, options: GetOptions): Promise<GetResult<T>>;
+  delete(key: string, options: DeleteOptions): Promise<MutateResult>;
+}
 
 export function lockCalls(dispatch: Dispatch, traffic: 'lock' | 'lease'): LockCalls {
   return {
-    get: <T>(key: string, options: GetOptions = {}) =>
+    get: <T>(key: string, options: GetOptions) =>
       new Promise<GetResult<T>>((resolve, reject) => {
         dispatch.get(key, options, dispatch.deadline(options), { resolve, reject, traffic } as Waiter<GetResult>);
       }),
@@ -19,7 +22,7 @@ export function lockCalls(dispatch: Dispatch, traffic: 'lock' | 'lease'): LockCa
         const terms = { expect: expectationOf(options.expect) };
         dispatch.put(key, value, terms, options, dispatch.deadline(options), { resolve, reject, traffic });
       }),
-    delete: (key, options = {}) =>
+    delete: (key, options) =>
       new Promise((resolve, reject) => {
         const mutation = { kind: 'delete', expect: expectationOf(options.expect) } as const;
         dispatch.mutate(key, mutation, options, dispatch.deadline(options), { resolve, reject, traffic });
