@@ -21,6 +21,8 @@ const FEATURE_VERSIONS = {
   zones: 10,
   /** A learner copies whole key ranges in key order. */
   rangeStreams: 11,
+  /** New keys are created in one round trip. */
+  firstWrites: 11,
   /** Clients take turns at updating a contended key. */
   reservations: 11,
   /** A removal continues without other dead nodes. An older node would not settle the ranges that those nodes keep. */

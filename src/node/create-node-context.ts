@@ -10,6 +10,7 @@ import { PeerLinks } from './peers/peer-links.js';
 import { peerPositionsEntry } from './replica/persistent-metadata.js';
 import { Replica } from './replica/replica.js';
 import type { Admission } from './requests/load-shedding.js';
+import { FirstWrites } from './requests/first-writes.js';
 import { KeyQueue } from './requests/key-queue.js';
 import { OwnerWriteBatch } from './requests/owner-write-batch.js';
 import { PrepareQuorums } from './requests/prepare-quorums.js';
@@ -44,6 +45,7 @@ export function createNodeContext(
     counters: { ownerRounds: 0, slowRounds: 0 },
     uncommitted: new UncommittedWrites(),
     ownerWrites: new RequestBatcher((_, bulk) => new OwnerWriteBatch(context, bulk)),
+    firstWrites: new FirstWrites(() => context, admission, options.firstWriteLoadMin),
     timed: () => undefined,
   };
   return context;

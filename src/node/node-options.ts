@@ -38,6 +38,8 @@ export interface NodeOptions {
   readonly noteCodec: MetadataCodec;
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;
+  /** How many requests must be in flight before new keys skip the prepare round. Only tests set it. */
+  readonly firstWriteLoadMin?: number | undefined;
   readonly transferLimits?: TransferLimits | undefined;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */

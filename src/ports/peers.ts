@@ -44,6 +44,12 @@ interface CompareFrame extends FrameHead {
   readonly messages: readonly ReadMessage[];
 }
 
+/** A batch of first writes, which a replica accepts only for keys without a state (docs/protocol.md rule 27). */
+interface CreateFrame extends FrameHead {
+  readonly kind: 'create';
+  readonly messages: readonly AcceptMessage[];
+}
+
 /** A batch of last-writer-wins writes. */
 interface WriteFrame extends FrameHead {
   readonly kind: 'write';
@@ -51,7 +57,7 @@ interface WriteFrame extends FrameHead {
 }
 
 /** A batch that gets a single reply ({@link AgreedFrame}) instead of one per message. */
-export type SingleReplyFrame = FollowFrame | CompareFrame | WriteFrame;
+export type SingleReplyFrame = FollowFrame | CompareFrame | WriteFrame | CreateFrame;
 
 interface FrameHead {
   /** The frame id, chosen by the sender and returned as `to` in replies. */

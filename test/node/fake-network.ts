@@ -13,8 +13,10 @@ import type { Timeline } from './timeline.js';
 export type AnyFrame = RequestFrame | ReplyFrame | Heartbeat;
 
 /** Whether the frame replicates a write, either as a full state or as an operation. */
-export function isAccept(frame: AnyFrame): frame is Extract<RequestFrame, { kind: 'accept' | 'follow' | 'write' }> {
-  return frame.kind === 'accept' || frame.kind === 'follow' || frame.kind === 'write';
+export function isAccept(
+  frame: AnyFrame,
+): frame is Extract<RequestFrame, { kind: 'accept' | 'create' | 'follow' | 'write' }> {
+  return frame.kind === 'accept' || frame.kind === 'create' || frame.kind === 'follow' || frame.kind === 'write';
 }
 
 export interface Sent {

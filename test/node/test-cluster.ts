@@ -168,7 +168,7 @@ export class TestCluster {
 
   /** The kinds of request frames that were sent since the log was last emptied. */
   requestKinds(): string[] {
-    const kinds = new Set(['prepare', 'accept', 'follow', 'write', 'read', 'compare', 'forward']);
+    const kinds = new Set(['prepare', 'accept', 'create', 'follow', 'write', 'read', 'compare', 'forward']);
     const frames = this.network.traffic.map(({ frame }) => frame).filter(({ kind }) => kinds.has(kind));
     return [...new Set(frames)].map(({ kind }) => kind);
   }

@@ -29,7 +29,7 @@ for (const { scheduler, first } of [
 
 /** Runs a seed whose bug needs the schedule that it has without scanning clients and forwarded writes. */
 function runWithoutScans(plan: Plan): RunResult {
-  return runPlan({ ...plan, scan: undefined, forwardsWrites: false });
+  return runPlan({ ...plan, scan: undefined, forwardsWrites: false, firstWrites: false });
 }
 
 test('a page that spans a policy change has no receipt from the earlier policy', (t) => {

@@ -1,5 +1,5 @@
 /** Applies a peer's batch of reads or writes, waits until the result is durable and sends one acknowledgement. */
-import type { ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
+import type { AcceptMessage, ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
 import type { PackedFollows } from '../../ports/codecs.js';
 import type { AgreedFrame, SingleReplyFrame } from '../../ports/peers.js';
 
@@ -17,6 +17,8 @@ export interface BatchReplica {
   compare(message: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void;
   /** Applies a last-writer-wins write without waiting for the disk. `taken` is false if the replica rejects it. */
   write(message: WriteMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void;
+  /** Like `write`, for the first consensus write of a key. */
+  create(message: AcceptMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void;
   /** Calls `run` once all changes made so far are durable. */
   whenWritten(run: () => void): void;
 }
@@ -41,6 +43,8 @@ export function handleBatch(
       replica.whenWritten(() => answer(exceptions));
     });
   else if (frame.kind === 'compare') oneByOne(replica, frame.messages, replica.compare.bind(replica), answer);
+  else if (frame.kind === 'create')
+    oneByOne(replica, frame.messages, (message, done) => replica.create(message, from, done), answer);
   else oneByOne(replica, frame.messages, (message, done) => replica.write(message, from, done), answer);
 }
 

@@ -54,7 +54,7 @@ export function answerFrame(
   const current = isSame && members.votes;
   const needsSameEpochs = frame.kind !== 'repair' || frame.messages.some(({ kind }) => kind === 'range');
   if (!isSame && needsSameEpochs) background.otherEpoch(from);
-  if (frame.kind === 'follow' || frame.kind === 'compare' || frame.kind === 'write')
+  if (frame.kind === 'follow' || frame.kind === 'create' || frame.kind === 'compare' || frame.kind === 'write')
     return handleBatch(replica, frame, from, current, respond);
   const answers = new ReplyBatcher(frame.id, frame.messages.length, respond, clock);
   if (frame.kind === 'repair') {

@@ -256,6 +256,28 @@ export class Replica {
     });
   }
 
+  /** Promises the ballot of a first write that this node coordinates, unless the key is contended (rule 27a). */
+  promiseFirst(message: AcceptMessage): boolean {
+    const { key, ballot } = message;
+    const entry = this.#registers.cached(key);
+    if (entry === undefined || !this.#isUnwritten(entry.record, message)) return false;
+    if (compareBallots(entry.record.promised, this.#floor) > 0) return false;
+    return this.#prepare(entry, { kind: 'prepare', key, ballot }, this.#options.self.node).kind === 'promised';
+  }
+
+  /** Accepts a first write if a promise from this replica would have led to the same state (rule 27b). */
+  create(message: AcceptMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void {
+    this.#registers.load(message.key, (entry) => {
+      const isDuplicate = sameBallot(entry.record.accepted, message.ballot);
+      const mayAccept = isDuplicate || this.#isUnwritten(entry.record, message);
+      done(mayAccept && this.#accept(entry, message, from) === ACCEPTED, entry.commit === 0);
+    });
+  }
+
+  #isUnwritten(record: ReplicaRecord, { state }: AcceptMessage): boolean {
+    return record.state === null && Math.max(record.maxOpTime, this.#floor.time) <= state.windowFloor;
+  }
+
   #write(entry: CachedRecord, { key, operation, base }: WriteMessage, from: string): boolean {
     const state = lwwState(operation);
     return this.#accept(entry, { kind: 'accept', key, ballot: operation.id, state, base }, from) === ACCEPTED;

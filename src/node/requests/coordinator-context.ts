@@ -42,6 +42,13 @@ export interface CoordinatorContext {
      */
     take(pending: PendingRequest<MutateRequest>): boolean;
   };
+  /** Batches the writes to keys that have no state (docs/protocol.md rule 27). */
+  readonly firstWrites: {
+    /** The time of the highest ballot floor that a replica has reported in a promise. */
+    peerFloor: Micros;
+    /** Takes over a write at the head of its key's queue. Returns false if the write needs the slow path. */
+    take(pending: PendingRequest<MutateRequest>): boolean;
+  };
   readonly uncommitted: UncommittedWrites;
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
   timed: (write: WriteToTime) => SampledWrite | undefined;

@@ -53,9 +53,16 @@ export class MutationCall implements QueuedCall, Ticking {
     this.#context.queue.join(this.#key, this);
   }
 
+  /** Runs the slow path for a write that is already at the head of its key's queue. */
+  resume(): void {
+    this.#context.calls.begins(this);
+    this.#propose();
+  }
+
   enter(): void {
     const { calls, queue, replica } = this.#context;
-    replica.newest(this.#key, () => {
+    replica.newest(this.#key, ({ state }) => {
+      if (state === null && this.#tryFirstWrite()) return;
       this.#members = this.#members.filter((member) => !member.pending.isAnswered && !this.#tryBatch(member));
       if (!this.hasEnded) return this.#propose();
       calls.ends(this);
@@ -104,6 +111,16 @@ export class MutationCall implements QueuedCall, Ticking {
   #tryBatch({ pending, degraded, mayHaveApplied }: Member): boolean {
     const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'latency';
     return isNew && this.#context.ownerWrites.take(pending);
+  }
+
+  /** Tries to hand a single new write, and with it the key's queue, to a batch of first writes. */
+  #tryFirstWrite(): boolean {
+    if (this.#members.length !== 1) return false;
+    const { pending, degraded, mayHaveApplied } = this.#members[0]!;
+    if (degraded || mayHaveApplied || pending.isAnswered || !this.#context.firstWrites.take(pending)) return false;
+    this.#members = [];
+    this.#context.calls.ends(this);
+    return true;
   }
 
   /** Fails timed-out requests and removes them, so that their operations are not proposed. */

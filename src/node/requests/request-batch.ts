@@ -82,7 +82,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
       if (excepted?.has(index) === true) this.except(rows[index]!, from, index);
       else rows[index]!.holding |= bitOf(rows[index]!, from);
     }
-    this.#timed(from);
+    this.sample(from);
     this.decide();
   }
 
@@ -144,21 +144,27 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     this.decide();
   }
 
-  /** Sends writes to all other replicas, and counts the local replica once its WAL is synced. */
-  protected askAll(frameOf: (rows: readonly R[]) => FrameFactory): void {
-    const { replica, self } = this.context;
+  /** Groups requests by the peers that replicate their keys. */
+  protected byPeer(all: readonly R[]): Map<string, R[]> {
+    const { self } = this.context;
     const asked = new Map<string, R[]>();
-    for (const row of this.rows)
+    for (const row of all)
       for (const home of row.pending.homes) {
         if (home === self.node) continue;
         const rows = asked.get(home);
         if (rows === undefined) asked.set(home, [row]);
         else rows.push(row);
       }
-    this.ask(asked, frameOf);
+    return asked;
+  }
+
+  /** Sends writes to all other replicas, and counts the local replica once its WAL is synced. */
+  protected askAll(frameOf: (rows: readonly R[]) => FrameFactory): void {
+    const { replica, self } = this.context;
+    this.ask(this.byPeer(this.rows), frameOf);
     replica.whenWritten(() => {
       for (const row of this.rows) row.holding |= bitOf(row, self.node);
-      this.#timed(self.node);
+      this.sample(self.node);
       this.decide();
     });
   }
@@ -222,7 +228,8 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     for (const row of rows) row.lost |= bitOf(row, peer);
   }
 
-  #timed(who: string): void {
+  /** Records a replica's acknowledgement for the latency statistics. */
+  protected sample(who: string): void {
     if (this.timed?.write.homes.includes(who) === true) this.timed.onReply(0, who, ACCEPTED);
   }
 

@@ -110,6 +110,8 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
     if (reply.kind === 'forwarded' || reply.kind === 'repaired') return;
+    const { firstWrites } = this.#context;
+    if (reply.kind === 'promised') firstWrites.peerFloor = Math.max(firstWrites.peerFloor, reply.floor.time);
     this.#perform(this.proposer.onReply(token, from, reply, this.#context.links.now()));
   }
 

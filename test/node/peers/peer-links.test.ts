@@ -85,6 +85,7 @@ class Bench {
           if (this.answering) sink.onReply(token, id, { kind: 'same' });
         },
         ownerPath: { follow: (_frame, _from, done) => done([]) },
+        create: (_message, _from, done) => done(true, true),
         compare: (_message, done) => done(true, true),
         write: (_message, _from, done) => done(true, true),
         whenWritten: (run) => run(),

@@ -156,7 +156,7 @@ export class InvariantChecker implements Observer {
     if (frame.kind === 'write')
       for (const { key, operation, base } of frame.messages)
         this.#sent({ kind: 'accept', key, ballot: operation.id, state: lwwState(operation), base });
-    if (frame.kind === 'accept') for (const message of frame.messages) this.#sent(message);
+    if (frame.kind === 'accept' || frame.kind === 'create') for (const message of frame.messages) this.#sent(message);
   }
 
   #sent(message: AcceptMessage): void {
@@ -170,7 +170,12 @@ export class InvariantChecker implements Observer {
     if (request.kind === 'heartbeat' || request.kind === 'forward' || request.kind === 'repair') return;
     this.#epochs.answered(from, request, frame, epoch);
     if (!isRefusal(frame)) this.#nodesWithLostDisk.delete(from);
-    if (request.kind === 'follow' || request.kind === 'compare' || request.kind === 'write')
+    if (
+      request.kind === 'follow' ||
+      request.kind === 'create' ||
+      request.kind === 'compare' ||
+      request.kind === 'write'
+    )
       return this.#agreed(from, request, frame);
     if (frame.kind === 'uniform') {
       const indexes = frame.indexes ?? request.messages.map((_, index) => index);
@@ -318,7 +323,8 @@ function keepersIn(record: ReplicaRecord | undefined): readonly string[] {
 }
 
 /** Returns the lowest ballot that a replica must hold to acknowledge this message. */
-function ballotNamedBy(message: FollowMessage | ReadMessage | WriteMessage): Ballot {
+function ballotNamedBy(message: FollowMessage | ReadMessage | WriteMessage | AcceptMessage): Ballot {
+  if (message.kind === 'accept') return message.ballot;
   if (message.kind === 'follow') return successor(message.parent);
   return message.kind === 'read' ? message.known : message.operation.id;
 }

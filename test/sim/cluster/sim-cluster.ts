@@ -63,6 +63,7 @@ export class SimCluster {
           zones: zoning?.isInitial === true ? zoning.zones : undefined,
           cacheBytesMax: plan.cacheBytesMax,
           forwardsWrites: plan.forwardsWrites ?? plan.seed % 3 === 0,
+          firstWrites: plan.firstWrites ?? plan.seed % 2 === 0,
           createdKeysMax: plan.createdKeysMax ?? plan.scan?.createdKeysMax,
           graceMs: plan.graceMs,
           scheduler,

@@ -60,7 +60,12 @@ interface Link {
 }
 
 /** Maps each batched message type to its single-key equivalent, so that a fault that blocks the latter blocks both. */
-const CUT_AS: { readonly [kind in FrameName]?: FrameName } = { follow: 'accept', write: 'accept', compare: 'read' };
+const CUT_AS: { readonly [kind in FrameName]?: FrameName } = {
+  follow: 'accept',
+  create: 'accept',
+  write: 'accept',
+  compare: 'read',
+};
 
 const REDIAL_MS = 80;
 
@@ -271,7 +276,7 @@ function endOf({ process, receiver }: NetworkEndpoint): LinkEnd {
 }
 
 function isWhole(frame: RequestFrame | Heartbeat): frame is SingleReplyFrame {
-  return frame.kind === 'follow' || frame.kind === 'write' || frame.kind === 'compare';
+  return frame.kind === 'follow' || frame.kind === 'create' || frame.kind === 'write' || frame.kind === 'compare';
 }
 
 function exceptingAll({ id, bulk, messages }: SingleReplyFrame): ReplyFrame {

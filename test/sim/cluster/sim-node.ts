@@ -36,6 +36,7 @@ export interface SimNodeOptions {
   readonly cacheBytesMax: number;
   readonly createdKeysMax: number | undefined;
   readonly forwardsWrites: boolean;
+  readonly firstWrites: boolean;
   /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
   readonly scheduler: Scheduler;
@@ -147,6 +148,7 @@ export class SimNode {
       log: SILENT,
       cacheBytesMax,
       createdKeysMax: this.#options.createdKeysMax,
+      firstWriteLoadMin: this.#options.firstWrites ? 0 : undefined,
       forwardsWrites: this.#options.forwardsWrites,
       tombstoneGraceMs: graceMs,
       noteCodec,

@@ -1,4 +1,5 @@
 /** All mutants: patches to the compiled code that each violate a rule of docs/protocol.md. */
+import { FIRST_WRITE_MUTANTS } from './first-write-mutants.js';
 import { LOG_MUTANTS } from './log-mutants.js';
 import { MEMBER_MUTANTS } from './member-mutants.js';
 import type { Mutant } from './mutant.js';
@@ -137,6 +138,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...IDENTITY_MUTANTS,
   ...MAINTENANCE_MUTANTS,
   ...MEMBER_MUTANTS,
+  ...FIRST_WRITE_MUTANTS,
   ...LOG_MUTANTS,
   ...SCAN_MUTANTS,
   ...ZONE_MUTANTS,

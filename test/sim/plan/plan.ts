@@ -118,6 +118,8 @@ export interface Plan {
   readonly cacheBytesMax: number;
   /** Whether replicas forward writes (rule 25) instead of competing. Default: true for one seed in three. */
   readonly forwardsWrites?: boolean;
+  /** Whether idle nodes use one-round first writes too. Default: for even seeds. */
+  readonly firstWrites?: boolean;
   /** Overrides `scan.createdKeysMax`, for runs without scanning clients. */
   readonly createdKeysMax?: number;
   /** The initial offset of each node's clock from true time. */

@@ -3,6 +3,7 @@ import { isLevel, type Level } from '../../../src/core/level.js';
 import type { MemberChange } from '../../../src/core/members/rebalance-plan.js';
 import { isPolicy, POLICY_DEFAULT, type Policy } from '../../../src/core/policy.js';
 import { addressesOf } from '../../node/test-cluster.js';
+import type { Plan } from '../plan/plan.js';
 
 export function policyOf(lines: readonly string[]): Policy {
   const policy = settingOf('policy', lines);
@@ -18,8 +19,13 @@ export function replicasOf(lines: readonly string[]): number {
   return Number(settingOf('replicas', lines) ?? 3);
 }
 
-export function isForwarding(lines: readonly string[]): boolean {
-  return settingOf('forwarding', lines) === 'on';
+export type Features = Pick<Plan, 'forwardsWrites' | 'firstWrites'>;
+
+export function featuresOf(lines: readonly string[]): Features {
+  return {
+    forwardsWrites: settingOf('forwarding', lines) === 'on',
+    firstWrites: settingOf('first-writes', lines) === 'on',
+  };
 }
 
 function settingOf(name: string, lines: readonly string[]): string | undefined {

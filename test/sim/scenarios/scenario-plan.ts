@@ -46,6 +46,7 @@ export function planOfScenario(policy: Policy, nodes: readonly string[], replica
     cacheBytesMax: 1 << 20,
     createdKeysMax: 4,
     forwardsWrites: false,
+    firstWrites: false,
     clockOffsetMs: {},
     faults: [],
   };

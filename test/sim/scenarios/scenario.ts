@@ -4,6 +4,7 @@
  *
  *     nodes 5, replicas 5, policy PC/EL      cluster settings (default: 3 nodes, 3 replicas)
  *     forwarding on                          replicas forward writes (default: the `via` node coordinates them)
+ *     first-writes on                        idle nodes create keys in one round too
  *     a: put x 1 via n1 => ok linearizable   send operation `a` at QUORUM; also `get x` and `delete x`
  *     b: put x 2 if a at ALL via n2          add a condition (the version of `a`, or `absent`) and a level
  *     ... ttl 1s within 90ms minted +400ms   set the TTL, the timeout and the timestamp offset
@@ -21,6 +22,7 @@
  *     mend n1>n2, mend                       heal one direction, or all links
  *     crash n1, start n1, clock n3 +60s      crash a node, start it, or shift its clock
  *     run 2s, run until epoch 3              run for a duration, or until a node has this membership epoch
+ *     run until written 1                    run until the disk of n2 holds this value
  *     stuck-disk n1, working-disk n1         stall or restore the disk; a crash loses stalled writes
  *     slow-disk n1                           make each disk write take about 100 ms
  *     stuck-store n1, working-store n1       stall or restore only the record store, not the WAL
@@ -53,7 +55,8 @@ import {
   memberChangeOf,
   milliseconds,
   nodesOf,
-  isForwarding,
+  featuresOf,
+  type Features,
   policyOf,
   replicasOf,
 } from './scenario-parser.js';
@@ -77,7 +80,7 @@ interface Asked {
  */
 export function runScenario(text: string): string {
   const lines = text.split('\n').filter((line) => line.trim() !== '');
-  const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines), isForwarding(lines));
+  const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines), featuresOf(lines));
   const happened: string[] = [];
   try {
     for (const line of lines) happened.push(runLine(scenario, line));
@@ -122,13 +125,13 @@ class Scenario {
   readonly #session: SimSession;
   #isMoving = false;
 
-  constructor(policy: Policy, nodes: readonly string[], replicas: number, forwardsWrites: boolean) {
+  constructor(policy: Policy, nodes: readonly string[], replicas: number, features: Features) {
     this.#policy = policy;
     this.#replicas = replicas;
     this.#key = keyOfScenario(nodes, replicas);
     this.#session = new SimSession(replicas);
     const watch = new InvariantChecker();
-    this.#cluster = new SimCluster({ ...planOfScenario(policy, nodes, replicas), forwardsWrites }, watch);
+    this.#cluster = new SimCluster({ ...planOfScenario(policy, nodes, replicas), ...features }, watch);
     watch.use((node) => this.#cluster.node(node).disk, {
       nodes,
       keys: [this.#key],
@@ -148,7 +151,7 @@ class Scenario {
     if (this.#asked.has(first)) return this.#answerOf(this.#known(first));
     if (first === 'disks') return describeDisks(this.#cluster.nodes.slice(0, this.#replicas), this.#key);
     if (first === 'members' || first === 'machines') return describePhases(this.#cluster, first);
-    if (!['policy', 'nodes', 'replicas', 'forwarding', ''].includes(first)) this.#disturb(first, rest);
+    if (!['policy', 'nodes', 'replicas', 'forwarding', 'first-writes', ''].includes(first)) this.#disturb(first, rest);
     return '';
   }
 
@@ -223,6 +226,8 @@ class Scenario {
         return true;
       case 'run':
         if (words[0] !== 'until') this.#run(milliseconds(words[0]));
+        else if (words[1] === 'written')
+          this.#run(MOMENT_MS, () => this.perform(['disks']).includes(`n2 ${words[2]},`));
         else
           this.#cluster.run(Infinity, () =>
             this.#cluster.nodes.some((one) => (one.seating?.epoch ?? 0) >= Number(words[2])),

@@ -1,6 +1,7 @@
 /** All scripted protocol scenarios. Each fails if the code stops enforcing the docs/protocol.md rule that it covers. */
 import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
+import { FIRST_WRITE_SCENARIOS } from './first-write-scenarios.js';
 import { HANDOVER_SCENARIOS } from './handover-scenarios.js';
 import { SCAN_SCENARIOS } from './scan-scenarios.js';
 import { LOG_SCENARIOS } from './log-scenarios.js';
@@ -280,6 +281,7 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...HOT_KEY_SCENARIOS,
   ...INCREMENT_SCENARIOS,
   ...WRITE_ORDER_SCENARIOS,
+  ...FIRST_WRITE_SCENARIOS,
   ...LOG_SCENARIOS,
   ...SCAN_SCENARIOS,
   ...MAINTENANCE_SCENARIOS,

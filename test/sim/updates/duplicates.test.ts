@@ -4,6 +4,7 @@ import { BusyKey } from './busy-key.js';
 const CASES = [
   { title: 'a single put', puts: [0], lookUps: [] },
   { title: 'duplicates at one node', puts: [0, 0, 0], lookUps: [] },
+  { title: 'duplicates at three nodes', puts: [0, 1, 2], lookUps: [] },
   { title: 'a put and its look-ups', puts: [0], lookUps: [0, 1] },
 ];
 
