@@ -398,7 +398,8 @@ export class Node implements Kv, NodeClock, RequestOwner {
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
     }
     done(this.#reservations.answered(pending, visibleReply(this.#context, pending, reply)));
-    this.live.answered(pending, reply);
+    // An observer repeats the reply of a write, which must be counted once.
+    if (pending.request.reservation?.action !== 'observe') this.live.answered(pending, reply);
   }
 
   #levelOf(request: GetRequest | MutateRequest): Level {

@@ -1,4 +1,5 @@
 /** Validates the arguments of reads and writes, applies defaults, and starts the calls on the engine. */
+import type { Reply } from '../../core/request.js';
 import { RESERVATION_MS, type Reservation } from '../../core/reservation.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { valueProblem } from '../../core/limits.js';
@@ -13,6 +14,7 @@ import type { Call, AttemptChannel } from '../call.js';
 import { GetCall, MutateCall, type Waiter } from './calls.js';
 import type { Engine } from './engine.js';
 import type { SlowTransfers } from './slow-transfers.js';
+import { ReservationCall } from './reservation-call.js';
 import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkVersion, ttlOf, writeOf, type WriteConditions, type Write } from './writes.js';
@@ -101,18 +103,9 @@ export class Dispatch {
     this.#start(new MutateCall(key, deadlineMs, write, this.tap?.write(key, write, told) ?? told), waiter, signal);
   }
 
-  /** Sends a read only for its effect on the key's reservation. A failure is ignored, because reservations expire. */
-  release(key: string, reservation: Reservation): void {
-    const read = {
-      level: 'ONE',
-      allowStale: true,
-      known: undefined,
-      after: undefined,
-      target: null,
-      reservation,
-    } as const;
-    const ignored = { resolve: () => undefined, reject: () => undefined };
-    this.engine.start(new GetCall(key, this.now() + RESERVATION_MS, read, this.codec, ignored));
+  /** Releases a reservation or observes a write. Failures are ignored. */
+  advise(key: string, reservation: Reservation, onReply?: (reply: Reply) => void): void {
+    this.engine.start(new ReservationCall(key, this.now() + 2 * RESERVATION_MS, reservation, onReply));
   }
 
   /** Whether any node keeps reservations. */

@@ -10,7 +10,7 @@ import type { Random } from '../../ports/random.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { WriteRef } from '../calls/resolve.js';
-import type { GetResult, MutateResult } from '../results.js';
+import { toMutateResult, type GetResult, type MutateResult } from '../results.js';
 import type { Contention } from './contention.js';
 
 export interface UpdateContext {
@@ -52,6 +52,7 @@ export class KeyRequests {
   readonly #level: Level;
   readonly #deadlineMs: number;
   readonly #controller: AbortController | undefined;
+  #observed: Reservation | undefined;
 
   constructor(
     private readonly context: UpdateContext,
@@ -87,6 +88,19 @@ export class KeyRequests {
     });
   }
 
+  /**
+   * Asks for early notice that the next write is committed. `onCommitted` may never be called. All later writes of this
+   * object must carry the same mutation.
+   */
+  observe(onCommitted: (result: MutateResult) => void): void {
+    const { dispatch, random } = this.context;
+    const client = random.hex64();
+    this.#observed = { client, action: 'release' };
+    dispatch.advise(this.#key, { client, action: 'observe' }, (reply) => {
+      if (reply.kind === 'mutated' && reply.contended !== true) onCommitted(toMutateResult(this.#key, reply));
+    });
+  }
+
   write(mutation: Mutation, opId?: string): Promise<MutateResult> {
     const options = { level: this.#level, signal: this.#controller?.signal, opId };
     return new Promise((resolve, reject) => {
@@ -95,7 +109,7 @@ export class KeyRequests {
         contention.report(this.#key, reply.kind === 'mutated' && reply.contended === true);
         resolve(result);
       };
-      const [waiter, reservation] = [{ resolve: written, reject }, contention.reservation('release')];
+      const [waiter, reservation] = [{ resolve: written, reject }, this.#observed ?? contention.reservation('release')];
       dispatch.mutate(this.#key, mutation, options, this.#deadlineMs, waiter, undefined, reservation);
     });
   }

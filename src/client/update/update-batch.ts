@@ -26,6 +26,8 @@ export class UpdateBatch {
   successor: PendingUpdate | undefined;
   /** The state that an update with an opId has just stored. Undefined after a replay, whose state may be old. */
   written: Snapshot | undefined;
+  /** If set, the batch asks for early notice of its commit, and calls this as soon as `written` is known. */
+  onCommitted: (() => void) | undefined;
   readonly #steps: Step[] = [];
   /**
    * A placeholder version for the values between a batch's updates. They are never stored, so no compare-and-set may
@@ -128,21 +130,26 @@ export class UpdateBatch {
    */
   async #commitOnce({ update, outcome }: Step, idempotent: IdempotentUpdate): Promise<void> {
     const requests = this.#requests([update]);
+    if (this.onCommitted !== undefined && outcome.kind === 'changed')
+      requests.observe((result) => this.#noteWritten(result));
     const applied = await (outcome.kind === 'changed'
       ? idempotent.write(requests, this.#mutation([update]))
       : idempotent.findApplied(requests));
     if (applied === undefined) return update.complete(outcome, this.stored);
     const { result, isOwnValue } = applied;
-    if (isOwnValue && !result.receipt.replayed) {
-      // Copy the bytes, because the caller is about to receive the value and may change it.
-      const { bytes, encoding } = this.state.encoded!;
-      const { version, receipt } = result;
-      this.written = { ...this.state, encoded: { bytes: new Uint8Array(bytes), encoding }, version, receipt };
-    }
+    if (isOwnValue) this.#noteWritten(result);
     if (isOwnValue) return this.#complete(result);
     // The update is known to be applied: a failed read must not turn that into an error.
     const current = this.stored.version === result.version ? this.stored : await requests.read().catch(() => undefined);
     update.succeed(true, current?.version === result.version ? update.decode(current.encoded) : undefined, result);
+  }
+
+  #noteWritten({ version, receipt }: MutateResult): void {
+    if (receipt.replayed || this.written !== undefined) return;
+    // Copy the bytes, because the caller is about to receive the value and may change it.
+    const { bytes, encoding } = this.state.encoded!;
+    this.written = { ...this.state, encoded: { bytes: new Uint8Array(bytes), encoding }, version, receipt };
+    this.onCommitted?.();
   }
 
   #requests(writers: readonly PendingUpdate[]): KeyRequests {

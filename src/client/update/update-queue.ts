@@ -34,11 +34,13 @@ const WRITE_RESERVE_MS = 50;
 const WRITE_RESERVE_SHARE = 0.25;
 /** How many queued updates register their opIds while they wait. */
 const MARK_AHEAD = 4;
+/** From this duration of a write, early notice of its commit is worth an extra request. */
+const PIPELINE_FROM_MS = 200;
 
 export class UpdateQueue {
   /** The pending updates, in call order. */
   readonly #updates = new Set<PendingUpdate>();
-  /** Updates with a very slow callback. Later updates may run ahead of them until the callback returns. */
+  /** Updates that later rounds skip, until their very slow callback returns or their pipelined write is answered. */
   readonly #stalled = new Set<PendingUpdate>();
   #endBackoff: (() => void) | undefined;
   #isRunning = false;
@@ -101,17 +103,17 @@ export class UpdateQueue {
     try {
       const stored = members.length === 0 ? undefined : await this.#currentState(members);
       if (stored === undefined) return;
-      const batch = new UpdateBatch(this.context, stored, () => (this.#isReserved = false));
+      const endsReservation = this.#isReserved;
+      const batch = new UpdateBatch(this.context, stored, () => {
+        if (endsReservation) this.#isReserved = false;
+      });
       await this.#fill(batch, members);
       batch.keepWhile((update) => this.#checkDeadline(update));
       // Updates that write nothing cannot conflict, so the next ones need no reservation.
       if (batch.isEmpty) return this.context.contention.report(this.key, false);
-      const sentMs = this.#nowMs;
-      this.#writes += 1;
-      const outcome = await batch.commit();
+      const outcome = await this.#commit(batch, members[0]!);
       this.#written = batch.written;
       isRetrying = outcome === 'conflict';
-      this.#lastWriteMs = this.#nowMs - sentMs;
       if (isRetrying) await this.#backOff();
       else this.#sliceMs = Math.min(SLICE_MAX_MS, this.#sliceMs * 2);
     } catch (error) {
@@ -121,6 +123,32 @@ export class UpdateQueue {
       this.#isRunning = false;
       this.#schedule();
     }
+  }
+
+  /** Writes the batch. Returns as soon as the next round can start, which may be before `first` is acknowledged. */
+  #commit(batch: UpdateBatch, first: PendingUpdate): Promise<'done' | 'conflict'> {
+    const sentMs = this.#nowMs;
+    const write = (): Promise<'done' | 'conflict'> =>
+      batch.commit().finally(() => (this.#lastWriteMs = this.#nowMs - sentMs));
+    this.#writes += 1;
+    if (!this.#shouldPipeline(first)) return write();
+    return new Promise((resolve) => {
+      batch.onCommitted = () => resolve('done');
+      this.#stalled.add(first);
+      void write()
+        .catch((error: unknown) => void first.fail(error))
+        .then((outcome = 'done') => {
+          this.#stalled.delete(first);
+          resolve(outcome);
+          this.#schedule();
+        });
+    });
+  }
+
+  #shouldPipeline({ plan }: PendingUpdate): boolean {
+    if (plan.idempotent === undefined || this.#isReserved || this.#lastWriteMs < PIPELINE_FROM_MS) return false;
+    const [, next] = this.#runnable();
+    return next?.plan.idempotent !== undefined && this.context.dispatch.canReserve;
   }
 
   #nextMembers(): PendingUpdate[] {
@@ -166,7 +194,7 @@ export class UpdateQueue {
     if (!this.#isReserved) return;
     const { contention, dispatch } = this.context;
     this.#isReserved = false;
-    dispatch.release(this.key, contention.reservation('release'));
+    dispatch.advise(this.key, contention.reservation('release'));
   }
 
   /** Reads the key for a batch of updates. The read is cancelled once all of them have timed out or been aborted. */

@@ -6,6 +6,7 @@ import type { Reply } from '../../core/request.js';
 import { RESERVATION_MS } from '../../core/reservation.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { PendingRequest } from './pending-request.js';
+import { WriteObservers } from './write-observers.js';
 
 /** Reads per reservation. The holder can still lose to writes that other clients prepared before it reserved the key. */
 const READS_MAX = 3;
@@ -29,12 +30,17 @@ interface ReservedKey {
 
 export class KeyReservations {
   readonly #keys = new Map<string, ReservedKey>();
+  readonly #observers: WriteObservers;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly clock: Clock) {
+    this.#observers = new WriteObservers(clock);
+  }
 
-  /** Calls `read` exactly once: immediately, unless the request asks for a key that another client has reserved. */
-  admit({ key, request }: PendingRequest, read: () => void): void {
+  /** Performs the reservation action of a read, and calls `read` when the read may start. */
+  admit(pending: PendingRequest, read: () => void): void {
+    const { key, request } = pending;
     const { client, action } = request.reservation!;
+    if (action === 'observe') return this.#observers.add(pending, read);
     if (action === 'acquire') return this.#acquire(key, client, request.timeoutMs * WAIT_SHARE, read);
     this.#release(key, client);
     read();
@@ -44,14 +50,18 @@ export class KeyReservations {
    * Ends a client's reservation when its write has succeeded, and marks the reply if other clients want the key. For a
    * write with an idempotency key, the next client therefore starts while the outcome is still being recorded.
    */
-  answered({ key, request: { reservation } }: PendingRequest, reply: Reply): Reply {
-    if (reservation === undefined || reply.kind !== 'mutated') return reply;
-    this.#release(key, reservation.client);
-    return this.#keys.has(key) ? { ...reply, contended: true } : reply;
+  answered(pending: PendingRequest, reply: Reply): Reply {
+    const { key, kind, reservation } = pending.request;
+    if (reservation === undefined || kind !== 'mutate') return reply;
+    if (reply.kind === 'mutated') this.#release(key, reservation.client);
+    const marked: Reply = reply.kind === 'mutated' && this.#keys.has(key) ? { ...reply, contended: true } : reply;
+    this.#observers.notify(pending, marked);
+    return marked;
   }
 
   /** Drops all reservations and starts the waiting reads. */
   clear(): void {
+    this.#observers.clear();
     for (const key of [...this.#keys.keys()]) this.#drop(key);
   }
 

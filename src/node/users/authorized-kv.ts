@@ -40,7 +40,8 @@ export class AuthorizedKv implements Kv {
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const { who = ANONYMOUS } = caller ?? {};
     const { grants } = who;
-    const right = request.kind === 'mutate' ? 'write' : 'read';
+    // A reservation delays other clients' updates, so only a writer may take one.
+    const right = request.kind === 'mutate' || request.reservation !== undefined ? 'write' : 'read';
     if (isRangeRequest(request)) {
       if (grants === undefined) this.#refuse(who, right, '', done);
       else this.#list(request, grants, done, caller);

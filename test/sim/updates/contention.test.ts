@@ -3,7 +3,7 @@ import type { Client } from '../../../src/client/client.js';
 import type { Request } from '../../../src/core/request.js';
 import { RESERVATION_MS } from '../../../src/core/reservation.js';
 import { Ring } from '../../../src/core/ring.js';
-import { increment, SdkSimulation } from './sdk-simulation.js';
+import { append, increment, SdkSimulation } from './sdk-simulation.js';
 
 const NODES = ['n1', 'n2', 'n3'];
 /** One node on each of three continents. */
@@ -57,7 +57,6 @@ for (const owner of NODES) {
       `50 updates with opIds from ${places.join()} of a key at ${owner} succeed within 30 s`,
       async (t, world) => {
         await fiftyOrders(t, await acrossZones(world, places), keyOf(owner), 30_000);
-        t.log(world.cluster.scheduler.nowMs);
       },
     );
   }
@@ -132,3 +131,31 @@ scenario(
     ]);
   },
 );
+
+for (const seed of upTo(3)) {
+  test.serial(`seed ${seed}: pipelined updates lose nothing to message loss, duplicates and a rival`, (t) =>
+    new SdkSimulation(seed).run(async (world) => {
+      let observed = 0;
+      const [rival] = await acrossZones(world, ['n2']);
+      const db = await world.connect(({ reservation }) => {
+        if (reservation?.action === 'observe') observed += 1;
+        return world.random.chance(0.03) ? Infinity : world.random.around(20);
+      });
+      const send = (client: Client, opId: string): Promise<{ value: string[] | undefined }> =>
+        client.update('k', append(opId), { opId, timeoutMs: 30_000 });
+      const results = await Promise.all([
+        ...upTo(16).map((n) => send(db, `op${n}`)),
+        ...[5, 12, 17, 18].map((n) => world.sleep(world.random.below(8_000)).then(() => send(rival!, `op${n}`))),
+      ]);
+      const list = (await rival!.get<string[]>('k')).value!;
+      t.deepEqual(
+        list.toSorted(),
+        upTo(18)
+          .map((n) => `op${n}`)
+          .sort(),
+      );
+      for (const { value = [] } of results) t.deepEqual(value, list.slice(0, value.length));
+      t.true(observed > 0);
+    }),
+  );
+}

@@ -57,6 +57,7 @@ const KNOWN_BITS = (1 << 16) - 1;
 /** Flags: the request has a reservation. Its client ID is in the column of names, after any idempotency key. */
 const ACQUIRE = 1 << 20;
 const RELEASE = 1 << 21;
+const OBSERVE = ACQUIRE | RELEASE;
 const RESERVATION_BITS = ACQUIRE | RELEASE;
 const CLIENT_ID_LENGTH_MAX = 64;
 
@@ -139,6 +140,7 @@ function gather(request: Request, sparse: SparseColumns): number {
 function gatherReservation({ reservation }: Request, sparse: SparseColumns): number {
   if (reservation === undefined) return 0;
   sparse.names.push(reservation.client);
+  if (reservation.action === 'observe') return OBSERVE;
   return reservation.action === 'acquire' ? ACQUIRE : RELEASE;
 }
 
@@ -237,7 +239,7 @@ function usedBits(word: number): number {
   const mutation = KIND_BITS | level | (3 << FORM_SHIFT) | EXPECT_ABSENT | EXPECT_VERSION | NAMED | AFTER | RELEASE;
   switch (word & KIND_BITS) {
     case GET:
-      return KIND_BITS | level | STALE | KNOWN | AFTER | ((word & ACQUIRE) === 0 ? RELEASE : ACQUIRE);
+      return KIND_BITS | level | STALE | KNOWN | AFTER | RESERVATION_BITS;
     case PUT:
       if ((word & INCREMENT) !== 0) return (mutation & ~(EXPECT_ABSENT | EXPECT_VERSION)) | INCREMENT | EXPIRES;
       return mutation | MSGPACK | EXPIRES;
@@ -304,6 +306,7 @@ class RequestColumns {
   reservation(bits: number): Reservation {
     const client = this.#names[this.#name++]!;
     if (client.length > CLIENT_ID_LENGTH_MAX) throw new CodecError("the reservation's client ID is too long");
+    if ((bits & RESERVATION_BITS) === OBSERVE) return { client, action: 'observe' };
     return { client, action: (bits & ACQUIRE) === 0 ? 'release' : 'acquire' };
   }
 
