@@ -26,6 +26,7 @@ import { refusedChange } from './repair/policy-change.js';
 import { BackgroundTasks } from './repair/background-tasks.js';
 import { Coordinator } from './requests/coordinator.js';
 import { KeyReservations } from './requests/key-reservations.js';
+import { readFromWrite } from './requests/read-from-write.js';
 import { LocalReadFastPath } from './requests/local-read-fast-path.js';
 import { IdempotentWriteQueue } from './requests/idempotent-write-queue.js';
 import { ForwardCall } from './requests/forward-call.js';
@@ -370,7 +371,10 @@ export class Node implements Kv, NodeClock, RequestOwner {
     if (request.reservation === undefined) return this.#coordinator.get(pending);
     const first = homes.find((id) => id === this.id || this.reaches(id));
     if (first !== this.id && source.origin === 'client') this.#forward(pending, source);
-    else this.#reservations.admit(pending, () => this.#coordinator.get(pending));
+    else
+      this.#reservations.admit(pending, (after) => {
+        if (after === undefined || !readFromWrite(this.#context, pending, after)) this.#coordinator.get(pending);
+      });
   }
 
   #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: Source, done: (reply: Reply) => void): void {

@@ -6,6 +6,7 @@ import type { Reply } from '../../core/request.js';
 import { RESERVATION_MS } from '../../core/reservation.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { PendingRequest } from './pending-request.js';
+import type { CommittedWrite } from './read-from-write.js';
 import { WriteObservers } from './write-observers.js';
 
 /** Reads per reservation. The holder can still lose to writes that other clients prepared before it reserved the key. */
@@ -13,10 +14,13 @@ const READS_MAX = 3;
 /** Further keys are read without a reservation. Waiting reads count against the node's limit on in-flight requests. */
 const KEYS_MAX = 10_000;
 /** The share of a read's timeout that it may spend waiting. The read then runs without a reservation. */
-const WAIT_SHARE = 0.75;
+const WAIT_SHARE = 0.85;
+
+/** Starts a read. `after` is the write that ended the previous reservation, if one did. */
+type Read = (after?: CommittedWrite) => void;
 
 interface Waiter {
-  readonly read: () => void;
+  readonly read: Read;
   readonly timer: Timer;
 }
 
@@ -37,7 +41,7 @@ export class KeyReservations {
   }
 
   /** Performs the reservation action of a read, and calls `read` when the read may start. */
-  admit(pending: PendingRequest, read: () => void): void {
+  admit(pending: PendingRequest, read: Read): void {
     const { key, request } = pending;
     const { client, action } = request.reservation!;
     if (action === 'observe') return this.#observers.add(pending, read);
@@ -53,7 +57,7 @@ export class KeyReservations {
   answered(pending: PendingRequest, reply: Reply): Reply {
     const { key, kind, reservation } = pending.request;
     if (reservation === undefined || kind !== 'mutate') return reply;
-    if (reply.kind === 'mutated') this.#release(key, reservation.client);
+    if (reply.kind === 'mutated') this.#release(key, reservation.client, { startedMs: pending.startedMs, reply });
     const marked: Reply = reply.kind === 'mutated' && this.#keys.has(key) ? { ...reply, contended: true } : reply;
     this.#observers.notify(pending, marked);
     return marked;
@@ -65,7 +69,7 @@ export class KeyReservations {
     for (const key of [...this.#keys.keys()]) this.#drop(key);
   }
 
-  #acquire(key: string, client: string, waitMs: number, read: () => void): void {
+  #acquire(key: string, client: string, waitMs: number, read: Read): void {
     const reserved = this.#keys.get(key);
     if (reserved === undefined) {
       if (this.#keys.size < KEYS_MAX) this.#grant(key, client, 1, new Map());
@@ -81,18 +85,18 @@ export class KeyReservations {
     if (holder === client) this.#grantNext(key, waiters);
   }
 
-  #release(key: string, client: string): void {
+  #release(key: string, client: string, after?: CommittedWrite): void {
     const reserved = this.#keys.get(key);
     if (reserved === undefined) return;
-    if (reserved.holder === client) this.#grantNext(key, reserved.waiters);
+    if (reserved.holder === client) this.#grantNext(key, reserved.waiters, after);
     else stopWaiting(reserved.waiters, client);
   }
 
-  #grantNext(key: string, waiters: Map<string, Waiter>): void {
+  #grantNext(key: string, waiters: Map<string, Waiter>, after?: CommittedWrite): void {
     const [next] = waiters.keys();
     if (next === undefined) return this.#drop(key);
     this.#grant(key, next, 1, waiters);
-    stopWaiting(waiters, next);
+    stopWaiting(waiters, next, after);
   }
 
   #grant(key: string, holder: string, reads: number, waiters: Map<string, Waiter>): void {
@@ -111,9 +115,9 @@ export class KeyReservations {
 }
 
 /** Starts the client's waiting read, if it has one. */
-function stopWaiting(waiters: Map<string, Waiter>, client: string): void {
+function stopWaiting(waiters: Map<string, Waiter>, client: string, after?: CommittedWrite): void {
   const waiter = waiters.get(client);
   waiters.delete(client);
   waiter?.timer.cancel();
-  waiter?.read();
+  waiter?.read(after);
 }

@@ -1,0 +1,30 @@
+import test from 'ava';
+import { TestCluster } from '../test-cluster.js';
+
+for (const isEarly of [true, false]) {
+  test(`a waiting read that arrives ${isEarly ? 'before' : 'after'} the holder's write equals a plain read`, (t) => {
+    const cluster = new TestCluster();
+    const key = cluster.key('n1');
+    const { version } = cluster.written('n1', key, 'old');
+    // Any node can take the request, as behind a load balancer.
+    cluster.value(cluster.get('n2', key, { reservation: { client: 'a', action: 'acquire' } }));
+    const request = { reservation: { client: 'b', action: 'acquire' } } as const;
+    const early = isEarly ? cluster.get('n3', key, request) : undefined;
+    cluster.timeline.advance(50);
+    cluster.network.traffic.length = 0;
+    const write = cluster.put('n1', key, 'new', {
+      expect: version,
+      ttlMs: 60_000,
+      reservation: { client: 'a', action: 'release' },
+    });
+    const read = cluster.value(early ?? cluster.get('n1', key, request));
+    t.true(cluster.mutated(write).contended);
+    t.is(
+      cluster.requestKinds().some((kind) => kind === 'read' || kind === 'compare'),
+      !isEarly,
+    );
+    const plain = cluster.value(cluster.get('n1', key));
+    for (const field of ['value', 'version', 'accepted', 'expiresAt'] as const) t.deepEqual(read[field], plain[field]);
+    t.is(read.receipt.guarantee, plain.receipt.guarantee);
+  });
+}
