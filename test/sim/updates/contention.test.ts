@@ -159,3 +159,28 @@ for (const seed of upTo(3)) {
     }),
   );
 }
+
+for (const seed of upTo(3)) {
+  test.serial(`seed ${seed}: a read that waited for a reservation includes every write acknowledged before it`, (t) =>
+    new SdkSimulation(seed).run(async (world) => {
+      const [writer, ...updaters] = await acrossZones(world, ['n1', ...NODES]);
+      let acknowledged = 0;
+      const repeat = async (write: (atLeast: number) => Promise<{ value: number | undefined }>): Promise<void> => {
+        for (let n = 0; n < 10; n += 1) {
+          await world.sleep(world.random.below(400));
+          const { value } = await write(acknowledged);
+          acknowledged = Math.max(acknowledged, value!);
+        }
+      };
+      const checked = (atLeast: number) => (value?: number) => {
+        t.true((value ?? 0) >= atLeast);
+        return increment(value);
+      };
+      await Promise.all([
+        repeat(() => writer!.increment('k')),
+        ...updaters.map((db) => repeat((atLeast) => db.update('k', checked(atLeast), { timeoutMs: 30_000 }))),
+      ]);
+      t.is(acknowledged, 40);
+    }),
+  );
+}
