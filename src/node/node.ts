@@ -25,11 +25,7 @@ import { Admission } from './requests/load-shedding.js';
 import { refusedChange } from './repair/policy-change.js';
 import { BackgroundTasks } from './repair/background-tasks.js';
 import { Coordinator } from './requests/coordinator.js';
-import { KeyReservations } from './requests/key-reservations.js';
-import { readFromWrite } from './requests/read-from-write.js';
 import { LocalReadFastPath } from './requests/local-read-fast-path.js';
-import { IdempotentWriteQueue } from './requests/idempotent-write-queue.js';
-import { ForwardCall } from './requests/forward-call.js';
 import { listLocalConflicts, listLocalKeys } from './requests/local-listing.js';
 import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
 import { LiveStatsCollector } from './live/live-stats.js';
@@ -39,7 +35,7 @@ import { wireMembership, type MembershipComponents } from './membership-wiring.j
 import { readBackupRecords } from './repair/backup-reads.js';
 import { refusalOf, SELF, type NodeClock, type Source } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
-import { WriteRouter } from './requests/write-router.js';
+import { RequestRouter } from './requests/request-router.js';
 import { ScanService } from './scan/scan-service.js';
 import { createNodeContext } from './create-node-context.js';
 import * as refusals from '../core/refusals.js';
@@ -60,17 +56,13 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #options: NodeOptions;
   readonly #ring: Ring;
   readonly #membership: MembershipComponents;
-  readonly #coordinator: Coordinator;
-  readonly #idempotentWrites: IdempotentWriteQueue;
-  readonly #writes: WriteRouter;
+  readonly #router: RequestRouter;
   readonly #localReads: LocalReadFastPath;
-  readonly #reservations: KeyReservations;
   readonly #scans: ScanService;
   readonly #context: CoordinatorContext;
   readonly #admission: Admission;
   readonly #executeInternal: Kv['execute'] = (request, done) => this.#execute(request, done, SELF);
   #users = NO_USER_REGISTRY;
-  #forwarded = 0;
   #stopped: Promise<void> | undefined;
 
   /** Creates the components in dependency order. Later components subscribe to the events of earlier ones. */
@@ -81,7 +73,6 @@ export class Node implements Kv, NodeClock, RequestOwner {
       Math.floor(IN_FLIGHT_BYTES_MAX * memoryScale),
     );
     this.#options = options;
-    this.#reservations = new KeyReservations(options.clock);
     const { self, cluster, store, memory } = options;
     this.#ring = new Ring({ ...(memory.seats.layout ?? cluster), lost: lostIn(memory.seats) });
     const heard = new PeerWalPositions(self.node, memory.heard);
@@ -121,9 +112,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       },
       onSeats: () => options.onLayout?.(),
     });
-    this.#coordinator = new Coordinator(this.#context, this.#background.policy, this.#background);
-    this.#idempotentWrites = new IdempotentWriteQueue(this.#context, this.#executeInternal);
-    this.#writes = new WriteRouter(this.#context, (pending) => this.#coordinateWrite(pending));
+    this.#router = this.#createRouter();
     this.#localReads = new LocalReadFastPath(this, this.#context, this.#background.policy, this.#admission);
     this.#scans = new ScanService({
       store,
@@ -134,6 +123,16 @@ export class Node implements Kv, NodeClock, RequestOwner {
     });
     this.#context.timed = (write) => this.live.timed(write);
     this.#context.replica.watchedBy(this.#background);
+  }
+
+  #createRouter(): RequestRouter {
+    return new RequestRouter({
+      context: this.#context,
+      coordinator: new Coordinator(this.#context, this.#background.policy, this.#background),
+      members: this.#membership.members,
+      execute: this.#executeInternal,
+      forwardsWrites: this.#options.forwardsWrites !== false,
+    });
   }
 
   /**
@@ -231,7 +230,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       ...this.#state(),
       ...this.live.stats(),
       inFlightBytes: this.#admission.bytes,
-      forwarded: this.#forwarded,
+      forwarded: this.#router.forwarded,
       ...this.#context.counters,
       expiredSwept: this.#background.expiredSwept,
       ...this.#context.replica.stats(),
@@ -296,7 +295,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#membership.mover.stop();
     this.#background.stop();
     this.live.stop();
-    this.#reservations.clear();
+    this.#router.reservations.clear();
     // A reply can start an internal request, so check again after each wait.
     while (this.#admission.requests > 0) await this.#admission.nextIdle();
     await new Promise<void>((resolve) => {
@@ -346,35 +345,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     const pending = new PendingRequest(this, request, this.#levelOf(request), homes, startedMs, done);
     pending.source = source;
     pending.heldBytes = bytes;
-    if (!pending.homes.includes(this.id)) this.#forward(pending, source);
-    else if (request.kind === 'get') this.#get(pending as PendingRequest<GetRequest>);
-    else this.#routeWrite(pending as PendingRequest<MutateRequest>);
-  }
-
-  #routeWrite(pending: PendingRequest<MutateRequest>): void {
-    if (this.#options.forwardsWrites !== false && this.#writes.tryForward(pending)) this.#forwarded += 1;
-    else this.#writes.coordinate(pending);
-  }
-
-  #coordinateWrite(pending: PendingRequest<MutateRequest>): void {
-    const { request, source } = pending;
-    const { members } = this.#membership;
-    // This node can lose its vote while it waits for a forwarded write.
-    if (!members.votes) return pending.answer(refusals.notVoting(members.standing.reason));
-    if (request.name === null || source.origin === 'self') this.#coordinator.mutate(pending);
-    else this.#idempotentWrites.run(pending, request.name);
-  }
-
-  /** Reservations are kept by the key's first reachable replica, which also coordinates the key's writes. */
-  #get(pending: PendingRequest<GetRequest>): void {
-    const { request, homes, source } = pending;
-    if (request.reservation === undefined) return this.#coordinator.get(pending);
-    const first = homes.find((id) => id === this.id || this.reaches(id));
-    if (first !== this.id && source.origin === 'client') this.#forward(pending, source);
-    else
-      this.#reservations.admit(pending, (after) => {
-        if (after === undefined || !readFromWrite(this.#context, pending, after)) this.#coordinator.get(pending);
-      });
+    this.#router.route(pending);
   }
 
   #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: Source, done: (reply: Reply) => void): void {
@@ -401,21 +372,12 @@ export class Node implements Kv, NodeClock, RequestOwner {
       const later = reply.error.definite ? done : (next: Reply): void => done(refusals.afterMove(next));
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
     }
-    done(this.#reservations.answered(pending, visibleReply(this.#context, pending, reply)));
+    done(this.#router.reservations.answered(pending, visibleReply(this.#context, pending, reply)));
     // An observer repeats the reply of a write, which must be counted once.
     if (pending.request.reservation?.action !== 'observe') this.live.answered(pending, reply);
   }
 
   #levelOf(request: GetRequest | MutateRequest): Level {
     return request.level ?? defaultLevel(this.stand.policy);
-  }
-
-  #forward(pending: PendingRequest, { origin }: Source): void {
-    if (origin === 'peer') {
-      pending.answer(refusals.notReplica());
-      return;
-    }
-    this.#forwarded += 1;
-    new ForwardCall(this.#context, pending).start();
   }
 }

@@ -83,7 +83,7 @@ export class Dispatch {
     const { bytes, encoding } = this.encode(value);
     const ttlMs = ttlOf(options, terms);
     const { expect, above } = terms;
-    this.mutate(key, { kind: 'put', value: bytes, encoding, ttlMs, expect }, options, deadlineMs, waiter, above);
+    this.mutate(key, { kind: 'put', value: bytes, encoding, ttlMs, expect }, options, deadlineMs, waiter, { above });
   }
 
   mutate(
@@ -92,8 +92,7 @@ export class Dispatch {
     options: MutateOptions,
     deadlineMs: number,
     waiter: Waiter<MutateResult>,
-    above?: Ballot,
-    reservation?: Reservation,
+    { above, reservation }: { readonly above?: Ballot | undefined; readonly reservation?: Reservation } = {},
   ): void {
     checkKey(key);
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };

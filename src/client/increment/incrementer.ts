@@ -48,7 +48,7 @@ export class Incrementer {
           else reject(error);
         },
       };
-      dispatch.mutate(key, increment, options, deadlineMs, waiter, session?.above);
+      dispatch.mutate(key, increment, options, deadlineMs, waiter, { above: session?.above });
     });
   }
 }

@@ -121,7 +121,7 @@ export class Session {
       const { dispatch } = this.#deps;
       const waiter = this.#writing(key, true, resolve, reject);
       const deadlineMs = dispatch.deadline(options);
-      dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, waiter, this.#seen(key));
+      dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, waiter, { above: this.#seen(key) });
     });
   }
 

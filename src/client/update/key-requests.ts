@@ -110,7 +110,7 @@ export class KeyRequests {
         resolve(result);
       };
       const [waiter, reservation] = [{ resolve: written, reject }, this.#observed ?? contention.reservation('release')];
-      dispatch.mutate(this.#key, mutation, options, this.#deadlineMs, waiter, undefined, reservation);
+      dispatch.mutate(this.#key, mutation, options, this.#deadlineMs, waiter, { reservation });
     });
   }
 

@@ -136,8 +136,11 @@ export class UpdateQueue {
       batch.onCommitted = () => resolve('done');
       this.#stalled.add(first);
       void write()
-        .catch((error: unknown) => void first.fail(error))
-        .then((outcome = 'done') => {
+        .catch((error: unknown): 'done' => {
+          first.fail(error);
+          return 'done';
+        })
+        .then((outcome) => {
           this.#stalled.delete(first);
           resolve(outcome);
           this.#schedule();

@@ -40,6 +40,10 @@ export interface PeerService {
   readonly execute: (request: Request, done: (reply: Reply) => void, from: string) => void;
 }
 
+function needsSameEpochs(frame: RequestFrame): boolean {
+  return frame.kind !== 'repair' || frame.messages.some(({ kind }) => kind === 'range');
+}
+
 export function answerFrame(
   { replica, background, execute, epochs, members, scans, users }: PeerService,
   clock: Clock,
@@ -52,8 +56,7 @@ export function answerFrame(
   const own = epochs();
   const isSame = frame.epochs.policy === own.policy && frame.epochs.config === own.config;
   const current = isSame && members.votes;
-  const needsSameEpochs = frame.kind !== 'repair' || frame.messages.some(({ kind }) => kind === 'range');
-  if (!isSame && needsSameEpochs) background.otherEpoch(from);
+  if (!isSame && needsSameEpochs(frame)) background.otherEpoch(from);
   if (frame.kind === 'follow' || frame.kind === 'create' || frame.kind === 'compare' || frame.kind === 'write')
     return handleBatch(replica, frame, from, current, respond);
   const answers = new ReplyBatcher(frame.id, frame.messages.length, respond, clock);

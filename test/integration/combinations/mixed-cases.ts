@@ -49,7 +49,9 @@ export const mixedCases: Cases = {
   'competing clients apply each idempotent update once': async (t, connect) => {
     const clients = await Promise.all(range(3).map(() => connect(t, PATIENT)));
     const add = (n = 0): number => n + 1;
-    await Promise.all(range(12).map((at) => clients[at % 3]!.update('mixed/stock', add, { opId: `mixed-order-${at}` })));
+    await Promise.all(
+      range(12).map((at) => clients[at % 3]!.update('mixed/stock', add, { opId: `mixed-order-${at}` })),
+    );
     t.is((await clients[0]!.get('mixed/stock')).value, 12);
   },
 

@@ -11,7 +11,7 @@ for (const isEarly of [true, false]) {
     const request = { reservation: { client: 'b', action: 'acquire' } } as const;
     const early = isEarly ? cluster.get('n3', key, request) : undefined;
     cluster.timeline.advance(50);
-    cluster.network.traffic.length = 0;
+    const framesBefore = cluster.network.traffic.length;
     const write = cluster.put('n1', key, 'new', {
       expect: version,
       ttlMs: 60_000,
@@ -20,7 +20,7 @@ for (const isEarly of [true, false]) {
     const read = cluster.value(early ?? cluster.get('n1', key, request));
     t.true(cluster.mutated(write).contended);
     t.is(
-      cluster.requestKinds().some((kind) => kind === 'read' || kind === 'compare'),
+      cluster.network.traffic.slice(framesBefore).some(({ frame }) => ['read', 'compare'].includes(frame.kind)),
       !isEarly,
     );
     const plain = cluster.value(cluster.get('n1', key));
