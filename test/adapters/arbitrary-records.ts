@@ -1,10 +1,10 @@
 /** Generators for property tests: random replica records, key states and byte corruption. */
-import fc from 'fast-check';
 import { BALLOT_TIME_MAX, NO_BALLOT, type Ballot } from '../../src/core/register/ballot.js';
 import { OpWindow, type WindowEntry } from '../../src/core/register/op-window.js';
 import type { ReplicaRecord } from '../../src/core/register/register.js';
 import { State } from '../../src/core/register/state.js';
 import type { Version } from '../../src/core/register/version.js';
+import { fc } from '../property-testing.js';
 
 const times = fc.integer({ min: 1, max: BALLOT_TIME_MAX });
 const incarnations = fc

@@ -1,6 +1,5 @@
 /** Feeds mutations of valid input to the decoders that users can reach. wire/hostile-frames.test.ts covers frames. */
 import test from 'ava';
-import fc from 'fast-check';
 import { messageProblem } from '../../src/adapters/grpc/unary/message-check.js';
 import { jsonFromStored, storedFromJson } from '../../src/adapters/grpc/unary/unary-json.js';
 import { CodecError } from '../../src/adapters/wire/codec-error.js';
@@ -10,6 +9,7 @@ import { toJson } from '../../src/core/json-value.js';
 import { decodeCursor, encodeCursor } from '../../src/core/scan/cursor.js';
 import { parseHttpDate } from '../../src/edge/gateway/http-date.js';
 import { CommandReader, ProtocolError } from '../../src/edge/redis/resp/command-reader.js';
+import { fc } from '../property-testing.js';
 
 const codec = new MsgpackValueCodec();
 const VALUES = [
@@ -84,7 +84,7 @@ for (const [name, { samples, accepts, refusal }] of Object.entries(TARGETS)) {
         outcomes.add(false);
       }
     });
-    fc.assert(property, { seed: 20_262, numRuns: 5_000 });
+    fc.assert(property, { numRuns: 5_000 });
     t.is(outcomes.size, 2, 'some inputs are accepted and some are refused');
   });
 }

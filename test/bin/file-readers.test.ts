@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
 import { parseHistory, serializeHistory, type HistoryEvent } from '../../chaos/history.js';
 import { parseJepsenRegisterLog } from '../../chaos/jepsen-log.js';
 import { ACTION_USAGES } from '../../chaos/scenario/actions.js';
@@ -15,8 +14,9 @@ import { readHistoryFile } from '../../src/bin/history-file.js';
 import { readJson } from '../../src/core/cluster-file/json-document.js';
 import { parseClusterFile } from '../../src/core/cluster-file/topology.js';
 import { FulcrumError } from '../../src/core/errors.js';
+import { fc } from '../property-testing.js';
 
-const SEEDED = { seed: 20_240_611, numRuns: 500 };
+const RUNS = { numRuns: 500 };
 
 const SCENARIO = '# a comment\ntitle Café\nworkload register\npolicy pc-ec\nfrom 1s to 9s every 4s partition n1 | n2\n';
 const CLUSTER = JSON.stringify({ name: 'c', nodes: [{ id: 'n1', address: 'a:1', http: 'a:2', folder: 'é' }] }, null, 2);
@@ -73,7 +73,7 @@ for (const [name, clean, read, parse] of READERS) {
         return error instanceof FulcrumError && error.code === 'INVALID_ARGUMENT';
       }
     });
-    t.notThrows(() => fc.assert(holds, SEEDED));
+    t.notThrows(() => fc.assert(holds, RUNS));
   });
 }
 
@@ -82,7 +82,7 @@ test('the JSON reader agrees with JSON.parse', (t) => {
     const text = JSON.stringify(value, null, indent);
     t.deepEqual(readJson(text).value, JSON.parse(text));
   });
-  fc.assert(holds, SEEDED);
+  fc.assert(holds, RUNS);
 });
 
 test('a history survives writing and reading, whatever its strings contain', (t) => {
@@ -91,7 +91,7 @@ test('a history survives writing and reading, whatever its strings contain', (t)
   const holds = fc.property(fc.array(event, { maxLength: 3 }), (events) => {
     t.deepEqual(parseHistory(serializeHistory(events)), events);
   });
-  fc.assert(holds, SEEDED);
+  fc.assert(holds, RUNS);
 });
 
 test('spacing, comments and line ends do not change a scenario', (t) => {
@@ -109,7 +109,7 @@ test('spacing, comments and line ends do not change a scenario', (t) => {
     t.is(scenario.steps.length, steps.length);
     t.deepEqual(scenario, parseScenario('s', lines.join('\n')));
   });
-  fc.assert(holds, SEEDED);
+  fc.assert(holds, RUNS);
 });
 
 test('scenarios and cluster files beyond their limits are refused', async (t) => {

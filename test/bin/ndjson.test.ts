@@ -1,5 +1,4 @@
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
 import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { fromJson, toJson, type Json } from '../../src/core/json-value.js';
@@ -9,6 +8,7 @@ import { Warnings } from '../../src/bin/importing/records.js';
 import { formatLine, linesOf, type Line, type Pair } from '../../src/bin/ndjson.js';
 import { EXIT, exitCodeOf } from '../../src/bin/terminal/exit-codes.js';
 import { FulcrumError, type ErrorCode } from '../../src/core/errors.js';
+import { fc } from '../property-testing.js';
 
 const codec = new MsgpackValueCodec();
 

@@ -1,6 +1,6 @@
-import fc from 'fast-check';
 import { BALLOT_SUB_MAX, BALLOT_TIME_MAX, type Ballot } from '../../src/core/register/ballot.js';
 import { VERSION_INDEX_MAX, type Version } from '../../src/core/register/version.js';
+import { fc } from '../property-testing.js';
 
 export const anyIncarnation = fc.string({
   unit: fc.constantFrom(...Array.from('0123456789abcdef')),

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { hashBytes, hashText } from '../../src/core/hash.js';
+import { fc } from '../property-testing.js';
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text);
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'hex'));

@@ -1,8 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/core/defaults.js';
 import { keyProblem, utf8Length, valueProblem } from '../../src/core/limits.js';
+import { fc } from '../property-testing.js';
 
 const taken: readonly (readonly [string, string])[] = [
   ['one byte', 'k'],

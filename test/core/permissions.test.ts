@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import {
   INITIAL_USER_SNAPSHOT,
   formatUserSnapshot,
@@ -12,6 +11,7 @@ import {
   type Grants,
 } from '../../src/core/permissions.js';
 import { compareKeys, restAfter, type KeyPage, type KeyRange } from '../../src/core/scan/key-range.js';
+import { fc } from '../property-testing.js';
 
 const NONE: Grants = { read: [], write: [], admin: [] };
 const prefix = fc.string({ unit: fc.constantFrom('a', 'b', '\u{10ffff}'), maxLength: 3 });

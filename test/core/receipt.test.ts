@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { LEVELS } from '../../src/core/level.js';
 import { GUARANTEES, OPERATION_KINDS, ReceiptShapes, type ReceiptFacts } from '../../src/core/receipt.js';
+import { fc } from '../property-testing.js';
 
 const homes = Array.from({ length: 9 }, (_, index) => `n${index + 1}`);
 const mask = fc.integer({ min: 0, max: 2 ** homes.length - 1 });

@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { majority } from '../../src/core/level.js';
 import { isLeaving, Ring } from '../../src/core/ring.js';
+import { fc } from '../property-testing.js';
 
 const keys = Array.from({ length: 5_000 }, (_, index) => `user:${index}`);
 const names = (count: number): string[] => Array.from({ length: count }, (_, index) => `n${index + 1}`);

@@ -1,9 +1,9 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { decodeRecord, encodeRecord, viewRecord } from '../../../src/adapters/disk/record-codec.js';
 import { ballotAt, plain, promiseOnly, recordOf, stateOf } from '../../conformance/records.js';
 import { mutationOf, mutations, records } from '../arbitrary-records.js';
+import { fc } from '../../property-testing.js';
 
 test('a record is decoded as it was encoded', (t) => {
   fc.assert(

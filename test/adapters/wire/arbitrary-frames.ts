@@ -1,5 +1,4 @@
 /** Generators of random frames of every kind, as input for the encoders. */
-import fc from 'fast-check';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { encodeState } from '../../../src/adapters/wire/state-codec.js';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
@@ -14,6 +13,7 @@ import { NO_VERSION, versionOf, type Version } from '../../../src/core/register/
 import type { Heartbeat, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import type { PipeReply, PipeRequest } from '../../../src/ports/pipe.js';
 import { ballots, states } from '../arbitrary-records.js';
+import { fc } from '../../property-testing.js';
 
 const uint32 = fc.integer({ min: 0, max: 0xffff_ffff });
 const count = fc.integer({ min: 0, max: 255 });

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { decodeLinkRequest, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { decodeLinkReply, encodeReplyFrame } from '../../../src/adapters/wire/link-replies.js';
@@ -9,6 +8,7 @@ import { State } from '../../../src/core/register/state.js';
 import type { ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import { stateWith } from '../../core/register/operations.js';
 import { enveloped, payloadOf } from '../grpc/unary/envelope.js';
+import { fc } from '../../property-testing.js';
 import { comparable, replyFrames, requestFrames } from './arbitrary-frames.js';
 
 const stateOf = (value: Uint8Array): State => stateWith(State.absent(0), { value });

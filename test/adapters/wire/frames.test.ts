@@ -1,5 +1,4 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
 import { unpackMultiple } from 'msgpackr';
 import { decodeLinkRequest, encodeLinkHello, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { decodeLinkReply, encodeReplyFrame, replyParts } from '../../../src/adapters/wire/link-replies.js';
@@ -19,6 +18,7 @@ import type { ReplyFrame } from '../../../src/ports/peers.js';
 import type { PipeRequest } from '../../../src/ports/pipe.js';
 import { stateWith } from '../../core/register/operations.js';
 import { RECEIPT } from '../../core/receipts.js';
+import { fc } from '../../property-testing.js';
 import {
   comparable,
   echoBatches,

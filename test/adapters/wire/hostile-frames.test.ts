@@ -1,5 +1,4 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { decodeLinkRequest, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
@@ -17,6 +16,7 @@ import { versionOf } from '../../../src/core/register/version.js';
 import type { PackedFollows } from '../../../src/ports/codecs.js';
 import type { PipeReply } from '../../../src/ports/pipe.js';
 import { stateOf } from '../../conformance/records.js';
+import { fc } from '../../property-testing.js';
 import { replyBatches, replyFrames, requestBatches, requestFrames } from './arbitrary-frames.js';
 import { mutationOf, mutations } from '../arbitrary-records.js';
 import { enveloped, payloadOf } from '../grpc/unary/envelope.js';

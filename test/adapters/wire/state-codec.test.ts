@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { decodeState, encodeState } from '../../../src/adapters/wire/state-codec.js';
 import { State, sameState } from '../../../src/core/register/state.js';
 import { stateOf, windowOf } from '../../conformance/records.js';
 import { mutationOf, mutations, states } from '../arbitrary-records.js';
+import { fc } from '../../property-testing.js';
 
 test("a key's state round-trips through the codec", (t) => {
   fc.assert(

@@ -1,16 +1,16 @@
 import { deepStrictEqual } from 'node:assert';
 import { runInNewContext } from 'node:vm';
 import test from 'ava';
-import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { ServerValueCodec } from '../../../src/adapters/wire/server-value-codec.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { fromJson, parseJson, toJson } from '../../../src/core/json-value.js';
+import { fc } from '../../property-testing.js';
 
 const codec = new MsgpackValueCodec();
 /** The codec of release 0.1.0. */
 const released = new Packr({ moreTypes: true, useBigIntExtension: true, copyBuffers: true, structuredClone: false });
-const RUNS = { seed: 20_261, numRuns: 400 };
+const RUNS = { numRuns: 400 };
 
 function roundTrip(value: unknown): unknown {
   const { bytes, encoding } = codec.encode(value);

@@ -1,11 +1,11 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { formatLine } from '../../../src/bin/ndjson.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { fromJson, parseJson } from '../../../src/core/json-value.js';
+import { fc } from '../../property-testing.js';
 import { read } from './read.js';
 
-const SEEDED = { seed: 20_240_304, numRuns: 200 };
+const RUNS = { numRuns: 200 };
 
 const AWKWARD = ['"', '\\', ',', ';', '\t', '\n', '\r', ' ', '[', '}', 'a', 'é', '😀', '\ufeff', '\u2028'];
 const text = fc.string({ unit: fc.constantFrom(...AWKWARD) });
@@ -27,7 +27,7 @@ test('exported records read back the same as NDJSON and as a JSON array, whereve
       t.deepEqual((await read(split('', ' ', lines.join(''), bytes))).pairs, pairs);
       t.deepEqual((await read(split('[', ' ', `${lines.join(',')}]`, bytes))).pairs, pairs);
     }),
-    SEEDED,
+    RUNS,
   );
 });
 
@@ -39,7 +39,7 @@ test('CSV cells read back the same with any delimiter, wherever chunks end', asy
       const chunks = split(`key${delimiter}value\n`, `${' '.repeat(600)}\n`, lines.join('\r\n'), bytes);
       t.deepEqual((await read(chunks)).pairs, pairs);
     }),
-    { ...SEEDED, numRuns: 30 },
+    { numRuns: 30 },
   );
 });
 
@@ -53,7 +53,7 @@ test('a damaged JSON array is imported only if it is still JSON, and no damage c
       if (outcome instanceof Error) t.true(outcome instanceof FulcrumError, damaged);
       else if (sample === array) t.notThrows(() => void JSON.parse(damaged), damaged);
     }),
-    { ...SEEDED, numRuns: 600 },
+    { numRuns: 600 },
   );
 });
 
@@ -63,14 +63,14 @@ test('brackets inside strings do not count as nesting', (t) => {
       const json = [...texts, '['.repeat(2_000)];
       t.deepEqual(parseJson(JSON.stringify(json)), json);
     }),
-    SEEDED,
+    RUNS,
   );
 });
 
 test('$date accepts every exported date, and no ambiguous one', (t) => {
   fc.assert(
     fc.property(fc.date({ noInvalidDate: true }), (date) => t.deepEqual(fromJson({ $date: date.toISOString() }), date)),
-    SEEDED,
+    RUNS,
   );
   for (const $date of ['2024-03-04', '2024-03-04T01:00+01:00', '2024-03-04T01:00:00,0+0100', '2024-03-03T23:00:00-01'])
     t.deepEqual(fromJson({ $date }), new Date(Date.UTC(2024, 2, 4)), $date);
@@ -86,7 +86,7 @@ test('$date accepts the dates of SQL, HTTP, mail, JavaScript and Unix tools', (t
       for (const $date of [date.toUTCString(), date.toString(), date.toISOString().replace('T', ' ')])
         t.deepEqual(fromJson({ $date }), date, $date);
     }),
-    SEEDED,
+    RUNS,
   );
   for (const $date of [
     '2024-03-04 10:00:00Z',
@@ -137,7 +137,7 @@ test('a map and a wrapped array read like JSON.parse, wherever chunks end', asyn
         t.deepEqual((await read(split('', ' ', JSON.stringify(wrapper), bytes), { records })).pairs, pairs);
       },
     ),
-    { ...SEEDED, numRuns: 50 },
+    { numRuns: 50 },
   );
 });
 
@@ -152,6 +152,6 @@ test('TSV without quoting is never misread without a warning, and always read wi
       t.is(detected.read, pairs.length, tsv);
       if (!detected.warnings.includes('are removed')) t.deepEqual(detected.pairs, pairs);
     }),
-    SEEDED,
+    RUNS,
   );
 });

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { checkLinearizability } from '../../../chaos/checkers/linearizability.js';
 import { pairOperations } from '../../../chaos/checkers/operation.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
@@ -13,6 +12,7 @@ import {
   plantSwappedOrder,
 } from '../support/injected-violations.js';
 import { Seeded } from '../support/seeded.js';
+import { fc } from '../../property-testing.js';
 
 const seeds = fc.integer({ min: 0, max: 0x7fff_ffff });
 

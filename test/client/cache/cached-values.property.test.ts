@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { CachedValues, type CachedValue } from '../../../src/client/cache/cached-values.js';
 import type { NearCache } from '../../../src/client/cache/near-cache.js';
 import { Seeded } from '../../chaos/support/seeded.js';
 import { connected, type Connected } from '../client-fixture.js';
 import { CorrectRegisters } from '../linearizable-registers.js';
+import { fc } from '../../property-testing.js';
 
 const valueOf = (bytes: number): CachedValue => ({
   value: new Uint8Array(bytes),

@@ -1,8 +1,8 @@
 /** Checks read-your-writes through the near cache under arbitrarily overlapping calls. */
-import fc from 'fast-check';
 import test from 'ava';
 import { connected, settled } from '../client-fixture.js';
 import { CorrectRegisters } from '../linearizable-registers.js';
+import { fc } from '../../property-testing.js';
 
 interface Step {
   readonly kind: 'put' | 'get' | 'revalidate';

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { isSameValue } from '../../../src/client/collections/same-value.js';
+import { fc } from '../../property-testing.js';
 
 const anything = fc.anything({ withDate: true, withMap: true, withSet: true, withBigInt: true, maxDepth: 3 });
 

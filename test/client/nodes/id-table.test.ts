@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { IdTable } from '../../../src/client/nodes/id-table.js';
+import { fc } from '../../property-testing.js';
 
 test('an added entry is found until it is deleted', (t) => {
   const table = new IdTable<string>();

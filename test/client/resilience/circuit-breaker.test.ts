@@ -1,5 +1,4 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
 import {
   CircuitBreaker,
   type BreakerChange,
@@ -7,6 +6,7 @@ import {
   type Lease,
 } from '../../../src/client/resilience/circuit-breaker.js';
 import { FulcrumError } from '../../../src/core/errors.js';
+import { fc } from '../../property-testing.js';
 
 interface Watched {
   readonly breaker: CircuitBreaker;

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { LatencyDigest } from '../../../src/client/resilience/latency-digest.js';
+import { fc } from '../../property-testing.js';
 
 function digestOf(latencies: readonly number[], nowMs = 0): LatencyDigest {
   const digest = new LatencyDigest();

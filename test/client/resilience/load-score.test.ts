@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { LoadScore } from '../../../src/client/resilience/load-score.js';
+import { fc } from '../../property-testing.js';
 
 function heard(latencyMs: number, nowMs: number): LoadScore {
   const load = new LoadScore();

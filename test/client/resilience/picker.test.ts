@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { LoadScore } from '../../../src/client/resilience/load-score.js';
 import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../../../src/client/resilience/picker.js';
+import { fc } from '../../property-testing.js';
 import { seeded } from './seeded-random.js';
 
 class Fixed implements Scored {

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { RetryBudget, type RetryBudgetOptions } from '../../../src/client/resilience/retry-budget.js';
+import { fc } from '../../property-testing.js';
 
 /** Counts the concurrent extra attempts that the budget allows. */
 function extras(budget: RetryBudget, underWay: number): number {

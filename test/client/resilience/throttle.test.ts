@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
 import { Throttle, type TakeOptions, type ThrottleOptions } from '../../../src/client/resilience/throttle.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { FakeClock } from '../fake-clock.js';
+import { fc } from '../../property-testing.js';
 
 interface Ended {
   readonly name: string;

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { flattenPages } from '../../../src/client/scan/flatten-pages.js';
+import { fc } from '../../property-testing.js';
 
 async function* plain<T>(pages: AsyncIterable<readonly T[]>): AsyncGenerator<T, void, undefined> {
   for await (const page of pages) for (const item of page) yield item;
@@ -30,5 +30,5 @@ test('flattened pages behave like a plain generator, also with overlapping calls
     };
     t.deepEqual(await run(flattenPages), await run(plain));
   });
-  await fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });

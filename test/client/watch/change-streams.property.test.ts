@@ -3,7 +3,6 @@
  * acknowledged write must be reported, or else a gap.
  */
 import test from 'ava';
-import fc from 'fast-check';
 import { ChangeStreams } from '../../../src/client/watch/change-streams.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
@@ -12,6 +11,7 @@ import type { ChangeLogPositions } from '../../../src/core/watch/gap-detection.j
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { ChangeListener, ChangePage, ChangeTransport, Following } from '../../../src/ports/changes.js';
 import { FakeClock } from '../fake-clock.js';
+import { fc } from '../../property-testing.js';
 
 const NODES = ['n1', 'n2', 'n3'];
 

@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { TokenBucket, type TokenBucketOptions } from '../../../src/core/limits/token-bucket.js';
 import { FulcrumError } from '../../../src/core/errors.js';
+import { fc } from '../../property-testing.js';
 
 /** Returns the tokens granted in `durationMs` to a caller that retries exactly after `retryAfterMs`. */
 function takenWithin(bucket: TokenBucket, cost: number, fromMs: number, durationMs: number): number {

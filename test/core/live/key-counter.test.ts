@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { KeyCounter } from '../../../src/core/live/key-counter.js';
 import { USERS_KEY } from '../../../src/core/permissions.js';
+import { fc } from '../../property-testing.js';
 
 const KEYS = [USERS_KEY, 'a', 'b', 'c', 'd'];
 

@@ -1,6 +1,5 @@
 import { crc32 } from 'node:zlib';
 import test from 'ava';
-import fc from 'fast-check';
 import {
   entriesIn,
   ENTRY_HEAD_BYTES,
@@ -8,6 +7,7 @@ import {
   contiguousEntriesAfter,
   type LogEntry,
 } from '../../../src/core/log/entry.js';
+import { fc } from '../../property-testing.js';
 
 const ID = '00c0ffee00c0ffee';
 const checksum = (bytes: Uint8Array): number => crc32(bytes);

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { lossesAfter, PeerLiveness, probationMs } from '../../../src/core/peers/peer-liveness.js';
+import { fc } from '../../property-testing.js';
 
 const HEARTBEAT = 100;
 

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { ArrivalTimes, phi } from '../../../src/core/peers/phi-accrual.js';
+import { fc } from '../../property-testing.js';
 
 /** The upper tail of the normal distribution, from published tables: deviations above the mean, -log10 of the tail. */
 const table = [

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import {
   BALLOT_SUB_MAX,
   BALLOT_TIME_MAX,
@@ -16,6 +15,7 @@ import {
 } from '../../../src/core/register/ballot.js';
 import { anyBallot, crowdedBallot } from '../arbitraries.js';
 import { formatBallot } from '../../sim/checkers/transcript.js';
+import { fc } from '../../property-testing.js';
 
 const base: Ballot = { time: 5, node: 'm', incarnation: '5'.repeat(16), sub: 5 };
 

@@ -1,8 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { compareBallots, type Ballot } from '../../../src/core/register/ballot.js';
 import { BallotGenerator, HybridClock } from '../../../src/core/register/hlc.js';
 import { STEP_ABOVE } from '../../../src/core/register/register.js';
+import { fc } from '../../property-testing.js';
 
 const BOUND = 500;
 const self = { node: 'n1', incarnation: '0'.repeat(16) };

@@ -1,8 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { LwwWrite } from '../../../src/core/register/lww-write.js';
 import type { ReplyOrSilence } from '../../../src/core/register/peer-message.js';
+import { fc } from '../../property-testing.js';
 import { ballotAt } from './operations.js';
 
 const replicas = ['a', 'b', 'c'];

@@ -1,9 +1,9 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { applyOperations, lwwState, type ApplyContext, type Outcome } from '../../../src/core/register/mutation.js';
 import { KEEP_EXPIRY, type Operation } from '../../../src/core/register/operation.js';
 import { sameState, State } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
+import { fc } from '../../property-testing.js';
 import { ballotAt, deleteOperation, putOperation, text, stateWith } from './operations.js';
 
 const NOW = 1_000_000;

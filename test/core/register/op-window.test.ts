@@ -1,8 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { OpWindow, type WindowEntry } from '../../../src/core/register/op-window.js';
 import { sameVersion } from '../../../src/core/register/version.js';
 import { anyIncarnation, anyVersion } from '../arbitraries.js';
+import { fc } from '../../property-testing.js';
 
 const anyEntry = (times: fc.Arbitrary<number>): fc.Arbitrary<WindowEntry> =>
   fc.record({

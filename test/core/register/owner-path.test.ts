@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { BALLOT_SUB_MAX, compareBallots, NO_BALLOT, sameBallot, successor } from '../../../src/core/register/ballot.js';
 import { follow, ownerBallot, type FollowContext } from '../../../src/core/register/owner-path.js';
 import { accept, emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { sameState } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
+import { fc } from '../../property-testing.js';
 import { ballotAt, deleteOperation, putOperation, stateWith, text } from './operations.js';
 import { afterPut, OTHER, recordOf, SELF } from './proposers.js';
 

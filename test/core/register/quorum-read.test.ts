@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { compareBallots, NO_BALLOT, sameBallot, type Ballot } from '../../../src/core/register/ballot.js';
 import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { QuorumRead, type ReadStep } from '../../../src/core/register/quorum-read.js';
 import { State } from '../../../src/core/register/state.js';
 import type { ReplyOrSilence } from '../../../src/core/register/peer-message.js';
+import { fc } from '../../property-testing.js';
 import { ballotAt, stateWith } from './operations.js';
 
 const replicas = ['a', 'b', 'c', 'd', 'e'];

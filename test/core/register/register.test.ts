@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import {
   BALLOT_TIME_MAX,
   compareBallots,
@@ -16,6 +15,7 @@ import {
   type ReplicaContext,
 } from '../../../src/core/register/register.js';
 import { State } from '../../../src/core/register/state.js';
+import { fc } from '../../property-testing.js';
 import { ballotAt, putOperation } from './operations.js';
 
 const NOW = 1_000_000;

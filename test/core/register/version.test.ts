@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { formatVersion, NO_VERSION, parseVersion, sameVersion, versionOf } from '../../../src/core/register/version.js';
 import { anyBallot, anyVersion } from '../arbitraries.js';
+import { fc } from '../../property-testing.js';
 
 test('a version round-trips through its string form', (t) => {
   fc.assert(

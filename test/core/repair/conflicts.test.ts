@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
 import {
   classifyOverwrite,
@@ -9,6 +8,7 @@ import {
 } from '../../../src/core/repair/conflicts.js';
 import { applyOperations, lwwState } from '../../../src/core/register/mutation.js';
 import { State } from '../../../src/core/register/state.js';
+import { fc } from '../../property-testing.js';
 import { PartitionModel, type Judgement, type ModelStep } from './conflict-model.js';
 import { ballotAt, putOperation } from '../register/operations.js';
 
@@ -162,11 +162,7 @@ function judgementsOf(steps: readonly ModelStep[], windowSize: number): Judgemen
   return model.judgements();
 }
 
-/** To use another seed: FULCRUM_SEED=7 npm test -- test/core/repair/conflicts.test.ts */
-const SEED = Number(process.env['FULCRUM_SEED'] ?? 1);
-
 test('conflict detection misses no lost acknowledged write in random schedules', (t) => {
-  t.log(`seed ${SEED}`);
   let judged = 0;
   fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 30 }), fc.integer({ min: 1, max: 4 }), (steps, windowSize) => {
@@ -175,7 +171,7 @@ test('conflict detection misses no lost acknowledged write in random schedules',
       const wrong = judgements.find(isWrong);
       if (wrong !== undefined) throw new Error(`${wrong.what} was judged ${wrong.fate}`);
     }),
-    { numRuns: 2_000, seed: SEED },
+    { numRuns: 2_000 },
   );
   t.true(judged > 1_000, `${judged} judgements`);
 });

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { compareBallots, NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import {
   HINT_BYTES_MAX,
@@ -10,6 +9,7 @@ import {
 import { HintIndex, type Hint } from '../../../src/core/repair/hints.js';
 import { crowdedBallot } from '../arbitraries.js';
 import { ballotAt } from '../register/operations.js';
+import { fc } from '../../property-testing.js';
 
 const TARGET = 'n3';
 const COST = 1_000;

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import {
   compareLeaf,
@@ -12,6 +11,7 @@ import { arcOf } from '../arcs.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
 import { leafAt, leafHashOf } from '../../../src/core/repair/merkle-tree.js';
 import { ballotAt } from '../register/operations.js';
+import { fc } from '../../property-testing.js';
 
 const HOMES = ['n1', 'n2', 'n3'];
 

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
@@ -8,6 +7,7 @@ import { MerkleTree } from '../../../src/core/repair/merkle-tree.js';
 import { crowdedBallot } from '../arbitraries.js';
 import { arcOf } from '../arcs.js';
 import { ballotAt } from '../register/operations.js';
+import { fc } from '../../property-testing.js';
 
 const HOMES = arcOf(['n1', 'n2', 'n3']);
 const { group: GROUP } = HOMES;

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import {
   areNodes,
@@ -13,6 +12,7 @@ import {
 } from '../../../src/core/repair/merkle-tree.js';
 import { crowdedBallot } from '../arbitraries.js';
 import { ballotAt } from '../register/operations.js';
+import { fc } from '../../property-testing.js';
 
 function treeOf(records: Iterable<readonly [string, Ballot]>): MerkleTree {
   const tree = new MerkleTree();

@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { requiredReplicas } from '../../../src/core/level.js';
 import { digestOf, sameDigest } from '../../../src/core/scan/range-digest.js';
 import { mergeListings } from '../../../src/core/scan/range-merge.js';
 import type { RangeRow } from '../../../src/core/scan/range-rows.js';
 import { ballotAt, stateOf } from '../../conformance/records.js';
+import { fc } from '../../property-testing.js';
 
 const NODES = ['n1', 'n2', 'n3', 'n4'];
 /** In UTF-8 order, which differs from JavaScript's for the last two. */
@@ -55,7 +55,7 @@ test('merged listings match a key-by-key model', (t) => {
       const merged = mergeListings(listings, { range: { from: '', to: '', reverse }, level, homesOf });
       t.deepEqual<unknown, unknown>(merged, { rows, through: order[common - 1] ?? null });
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 

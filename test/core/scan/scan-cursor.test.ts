@@ -1,8 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { decodeCursor, encodeCursor, openCursor, rangeFingerprint } from '../../../src/core/scan/cursor.js';
 import { LEVELS } from '../../../src/core/level.js';
 import { MAC_BYTES, sameMac } from '../../../src/core/scan/mac.js';
+import { fc } from '../../property-testing.js';
 
 const cursors = fc.record({
   level: fc.constantFrom(...LEVELS),

@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { fc } from '../../property-testing.js';
 import { isInRange } from './in-range.js';
 import { majority } from '../../../src/core/level.js';
 import { Ring } from '../../../src/core/ring.js';

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import {
   boundProblem,
   endOfPrefix,
@@ -9,6 +8,7 @@ import {
   restAfter,
   compareKeys,
 } from '../../../src/core/scan/key-range.js';
+import { fc } from '../../property-testing.js';
 import { isInRange } from './in-range.js';
 
 const odd = ['\u0000', '\u007f', '\u0080', '\u07ff', '\ud7ff', '\ue000', '\uffff', '\u{10000}', '\u{10ffff}', 'a'];

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
 import { satisfiesSession, type SeenState } from '../../../src/core/session/seen-state.js';
 import { applyOperations, lwwState } from '../../../src/core/register/mutation.js';
@@ -7,6 +6,7 @@ import type { Operation } from '../../../src/core/register/operation.js';
 import { State } from '../../../src/core/register/state.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import { ballotAt, putOperation } from '../register/operations.js';
+import { fc } from '../../property-testing.js';
 
 interface Held {
   readonly accepted: Ballot;

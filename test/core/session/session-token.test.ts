@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import {
   decodeSeenStates,
   encodeSeenStates,
@@ -9,6 +8,7 @@ import {
 import { NO_VERSION, versionOf } from '../../../src/core/register/version.js';
 import { ballots } from '../../adapters/arbitrary-records.js';
 import { ballotAt } from '../register/operations.js';
+import { fc } from '../../property-testing.js';
 
 const standings: fc.Arbitrary<SeenKeyState> = fc
   .tuple(ballots, ballots, fc.boolean())

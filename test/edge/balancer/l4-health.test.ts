@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { healthAfter, UNCHECKED, type L4CheckResult, type L4Health } from '../../../src/edge/balancer/l4-health.js';
+import { fc } from '../../property-testing.js';
 
 const ok: L4CheckResult = { kind: 'ok' };
 const failed: L4CheckResult = { kind: 'failed', reason: 'silence' };

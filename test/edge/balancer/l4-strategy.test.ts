@@ -1,11 +1,11 @@
 import test from 'ava';
-import fc from 'fast-check';
 import {
   L4_STRATEGIES,
   pickNode,
   type L4Candidate,
   type L4PickContext,
 } from '../../../src/edge/balancer/l4-strategy.js';
+import { fc } from '../../property-testing.js';
 
 const node = (place: number, connections = 0): L4Candidate => ({ name: `n${place + 1}`, place, connections });
 const draw = (given: Partial<L4PickContext> = {}): L4PickContext => ({

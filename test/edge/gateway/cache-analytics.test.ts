@@ -1,7 +1,7 @@
-import fc from 'fast-check';
 import test from 'ava';
 import { CacheAnalytics, SLICE_MS, type CacheLookup } from '../../../src/edge/gateway/cache/cache-analytics.js';
 import { HotKeys } from '../../../src/edge/gateway/cache/hot-keys.js';
+import { fc } from '../../property-testing.js';
 
 const lookup = (fields: Partial<CacheLookup>): CacheLookup => ({
   key: 'user/1',

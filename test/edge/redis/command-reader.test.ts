@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { CommandReader, ProtocolError } from '../../../src/edge/redis/resp/command-reader.js';
+import { fc } from '../../property-testing.js';
 import { encoded } from './raw-redis.js';
 
 const LIMITS = { words: 100, wordBytes: 1_000_000, commandBytes: 3_000_000 };

@@ -1,6 +1,5 @@
 /** Tests Redis key mapping, glob patterns, numbers and reply encoding. */
 import test from 'ava';
-import fc from 'fast-check';
 import { keyProblem } from '../../../src/core/limits.js';
 import { ReplyWriter } from '../../../src/edge/redis/resp/reply-writer.js';
 import { ErrorReply, MapReply, OK, type RespReply } from '../../../src/edge/redis/resp/reply.js';
@@ -9,6 +8,7 @@ import { literalPrefix, matchesGlob } from '../../../src/edge/redis/rules/glob.j
 import { BYTES_PREFIX, bytesOfKey, keyIn, latin1OfKey } from '../../../src/edge/redis/rules/key-names.js';
 import { decimalSum } from '../../../src/edge/redis/rules/decimals.js';
 import { parseInt64 } from '../../../src/edge/redis/rules/numbers.js';
+import { fc } from '../../property-testing.js';
 import { replyAt } from './raw-redis.js';
 
 const keyOf = (bytes: string | Uint8Array): string => keyIn(CommandArgs.of([bytes]), 0);

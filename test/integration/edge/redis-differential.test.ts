@@ -2,20 +2,18 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { RawRedis, type DecodedReply } from '../../edge/redis/raw-redis.js';
 import { startTestEndpoint } from '../../edge/redis/redis-rig.js';
 import { sharedCluster } from '../shared-cluster.js';
+import { fc, SEED } from '../../property-testing.js';
 import { randomSteps, type Words } from './redis-random-commands.js';
 import { startRedisProcess } from './redis-process.js';
 
 /** Redis 7 added the EXPIRE conditions and SET with both NX and GET. */
 const HAS_REDIS_7 = Number(/v=(\d+)/.exec(String(spawnSync('redis-server', ['--version']).stdout))?.[1]) >= 7;
 const withRedis = HAS_REDIS_7 ? test.serial : test.serial.skip;
-/** Set FULCRUM_REDIS_SEED to try other commands. */
-const SEED = Number(process.env['FULCRUM_REDIS_SEED'] ?? 1);
 
 async function startRealRedis(t: ExecutionContext): Promise<RawRedis> {
   const [port] = await randomFreePorts(1);
@@ -52,7 +50,7 @@ async function repliesTo(redis: RawRedis, step: readonly Words[]): Promise<Decod
 
 async function compare(t: ExecutionContext, fulcrum: RawRedis, count: number): Promise<void> {
   const real = await startRealRedis(t);
-  const steps = fc.sample(randomSteps(Date.now()), { seed: SEED, numRuns: count, unbiased: true });
+  const steps = fc.sample(randomSteps(Date.now()), { numRuns: count, unbiased: true });
   for (const [index, step] of steps.entries()) {
     const [actual, expected] = await Promise.all([repliesTo(fulcrum, step), repliesTo(real, step)]);
     const commands = step.map((words) => words.join(' ')).join('; ');

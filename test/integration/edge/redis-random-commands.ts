@@ -1,15 +1,15 @@
 /** Generates random Redis commands, valid and invalid, whose replies do not depend on timing or on the platform. */
-import fc, { type Arbitrary } from 'fast-check';
+import { fc } from '../../property-testing.js';
 
 export type Word = string | number | Buffer;
 export type Words = readonly Word[];
-type Part = Word | Arbitrary<Word | Words>;
+type Part = Word | fc.Arbitrary<Word | Words>;
 
 const DAY_SECONDS = 86_400;
 const INT64_MAX = '9223372036854775807';
 const INT64_MIN = '-9223372036854775808';
 
-const anyOf = (...words: (Word | Words)[]): Arbitrary<Word | Words> => fc.constantFrom(...words);
+const anyOf = (...words: (Word | Words)[]): fc.Arbitrary<Word | Words> => fc.constantFrom(...words);
 const KEYS: Words = ['a', 'ab', 'é', '$bytes:db1:a', Buffer.from('db1:ÿ', 'latin1')];
 const KEY = fc.constantFrom(...KEYS);
 const VALUE = anyOf('', '0', '7', '-3', '007', '1.5', ' 1', 'text', Buffer.of(0, 255), INT64_MAX, INT64_MIN);
@@ -18,14 +18,14 @@ const OFFSET = anyOf(0, 1, 3, 30, -1, -2, -30, 'x');
 /** Binary fractions, whose sums Redis computes without a rounding error. */
 const FLOAT = anyOf('0.5', '-1.25', '1', '2e2', '.125', 'inf', 'x', '');
 
-function command(...parts: Part[]): Arbitrary<Words> {
+function command(...parts: Part[]): fc.Arbitrary<Words> {
   return fc
     .tuple(...parts.map((part) => (part instanceof fc.Arbitrary ? part : fc.constant(part))))
     .map((all) => all.flat());
 }
 
 /** Commands on one key. Expiry times are in the past, or whole days ahead. */
-function keyCommands(key: Part, nowMs: number): Arbitrary<Words> {
+function keyCommands(key: Part, nowMs: number): fc.Arbitrary<Words> {
   const now = Math.floor(nowMs / 1_000);
   const seconds = anyOf(DAY_SECONDS, 5 * DAY_SECONDS, 0, -1, 'x', INT64_MAX);
   const ms = anyOf(2_000 * DAY_SECONDS, 0, -1, INT64_MAX);
@@ -57,7 +57,7 @@ function keyCommands(key: Part, nowMs: number): Arbitrary<Words> {
 }
 
 /** Sequences of commands to pipeline: single commands, transactions, and transactions with WATCH. */
-export function randomSteps(nowMs: number): Arbitrary<readonly Words[]> {
+export function randomSteps(nowMs: number): fc.Arbitrary<readonly Words[]> {
   const anyCommand = fc.oneof(
     { weight: 12, arbitrary: keyCommands(KEY, nowMs) },
     { weight: 1, arbitrary: command(anyOf('MGET', 'DEL', 'EXISTS'), KEY, KEY) },
@@ -66,7 +66,7 @@ export function randomSteps(nowMs: number): Arbitrary<readonly Words[]> {
     { weight: 1, arbitrary: command('SELECT', anyOf(0, 0, 1, 1, 15, 16, -1, 'x')) },
     { weight: 1, arbitrary: command(anyOf('PING', ['KEYS', '*'], ['KEYS', 'a*'], ['KEYS', 'db?:*'])) },
   );
-  const transaction = (commands: Arbitrary<Words>): Arbitrary<Words[]> =>
+  const transaction = (commands: fc.Arbitrary<Words>): fc.Arbitrary<Words[]> =>
     fc
       .tuple(fc.array(commands, { maxLength: 5 }), command(anyOf('EXEC', 'EXEC', 'EXEC', 'DISCARD')))
       .map(([queued, end]) => [['MULTI'], ...queued, end]);

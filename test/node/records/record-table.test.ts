@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { State } from '../../../src/core/register/state.js';
 import { RecordTable } from '../../../src/node/records/record-table.js';
 import { ballotAt, stateWith } from '../../core/register/operations.js';
+import { fc } from '../../property-testing.js';
 
 const SIZES = { small: 1_000, large: 5_000 };
 const TABLE_BYTES = 32_000;

@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { KeyRange } from '../../../src/core/scan/key-range.js';
 import { KeyOrderCache } from '../../../src/node/replica/key-order-cache.js';
 import { promiseOnly, recordOf, tombstone } from '../../conformance/records.js';
 import { listRecords } from '../../sim/cluster/list-records.js';
+import { fc } from '../../property-testing.js';
 
 const EVERYTHING: KeyRange = { from: '', to: '', reverse: false };
 const LIVE = recordOf({ value: Uint8Array.of(1) });
@@ -49,7 +49,7 @@ test('cached keys always equal the keys that have a state, despite writes during
       }
     }
   });
-  fc.assert(property, { numRuns: 300, seed: 22 });
+  fc.assert(property, { numRuns: 300 });
   t.true(hits > 1_000, `only ${hits} look-ups were answered`);
 });
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { lwwState } from '../../../src/core/register/mutation.js';
 import { follow, type FollowMessage } from '../../../src/core/register/owner-path.js';
@@ -14,6 +13,7 @@ import { replicationCodec } from '../../../src/adapters/wire/replication-codec.j
 import { FakeStore } from '../fake-store.js';
 import { RecordingSink } from '../recording-sink.js';
 import { Timeline } from '../timeline.js';
+import { fc } from '../../property-testing.js';
 
 const stateOf = (value: string): State => stateWith(State.absent(0), { value: bytes(value) });
 const accept = (key: string, ballot: Ballot, value = `v${ballot.time}`): PeerMessage => ({

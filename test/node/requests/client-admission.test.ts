@@ -1,9 +1,9 @@
 import test from 'ava';
-import fc from 'fast-check';
 import type { ClientLimit } from '../../../src/core/limits/token-bucket.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Request } from '../../../src/core/request.js';
 import { ClientAdmission } from '../../../src/node/requests/client-admission.js';
+import { fc } from '../../property-testing.js';
 
 const GET: Request = {
   kind: 'get',

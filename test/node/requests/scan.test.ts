@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { ListReply } from '../../../src/core/request.js';
 import { ScanMerge } from '../../../src/core/scan/scan-merge.js';
 import type { Sent } from '../fake-network.js';
 import { TestCluster } from '../test-cluster.js';
+import { fc } from '../../property-testing.js';
 
 const NODES = ['n1', 'n2', 'n3'];
 const KEYS = ['a', 'b', 'c', 'd', 'e'];

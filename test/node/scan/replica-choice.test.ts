@@ -1,8 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { requiredReplicas } from '../../../src/core/level.js';
 import { Ring } from '../../../src/core/ring.js';
 import { ReplicaChooser } from '../../../src/node/scan/replica-choice.js';
+import { fc } from '../../property-testing.js';
 
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
 
@@ -37,7 +37,7 @@ for (const [size, replicas] of [
         for (const homes of ['a', 'b', 'c'].map((key) => ring.homeReplicas(key)))
           t.is(choice.withoutMajority.has(homes), count(homes, usable) <= replicas / 2);
       }),
-      { seed: 1, numRuns: 60 },
+      { numRuns: 60 },
     );
   });
 }

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { decodeClientFrame, encodeRequests } from '../../../src/adapters/wire/pipe-frames.js';
 import { may, type Grants } from '../../../src/core/permissions.js';
@@ -8,6 +7,7 @@ import type { Reply, Request } from '../../../src/core/request.js';
 import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
 import { requestBatches } from '../../adapters/wire/arbitrary-frames.js';
 import { FakeKv } from '../../adapters/transport-harness.js';
+import { fc } from '../../property-testing.js';
 import { hash, keeper, known } from './user-registry-fixture.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
@@ -42,7 +42,7 @@ test('no valid or mutated frame gives a user access to keys outside its permissi
     asked += 1;
     if (reply.kind === 'error') t.true(reply.error.definite);
   };
-  const frames = fc.sample(mutated, { numRuns: FRAMES / 100, seed: 1 });
+  const frames = fc.sample(mutated, { numRuns: FRAMES / 100 });
   for (let i = 0; i < FRAMES; i += 1) {
     const frame = Buffer.from(frames[i % frames.length]!);
     if (i >= frames.length) frame[(i * 7919) % frame.length] = i % 256;
