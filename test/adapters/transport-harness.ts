@@ -1,5 +1,4 @@
 /** Helpers for transport tests: a gRPC server backed by an in-memory fake, and clients for it. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   Client,
   credentials,
@@ -21,6 +20,7 @@ import { WIRE_VERSION_MAX, type ClusterVersions } from '../../src/core/wire-vers
 import type { Kv } from '../../src/ports/kv.js';
 import type { Log } from '../../src/ports/log.js';
 import type { Hello, Pipe, PipeReply } from '../../src/ports/pipe.js';
+import { until } from '../until.js';
 import { FakeLive } from './grpc/admin/fake-live.js';
 import { FakeAdmin } from './grpc/admin/fake-admin.js';
 
@@ -173,15 +173,6 @@ export async function startWire(given: Partial<GrpcServerOptions> = {}): Promise
     ...given,
   });
   return { server, kv, admin, log };
-}
-
-/** Waits until the condition is true. Fails after ten seconds. */
-export async function until(holds: () => boolean, what: string): Promise<void> {
-  const deadline = performance.now() + 10_000;
-  while (!holds()) {
-    if (performance.now() > deadline) throw new Error(`timed out waiting until ${what}`);
-    await sleep(2);
-  }
 }
 
 /** An SDK connection that records everything it receives. */

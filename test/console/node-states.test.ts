@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { loseDisk } from '../../chaos/index.js';
 import type { ConsoleView, NodeView } from '../../src/console/api.js';
-import { until } from '../integration/calls/client-helpers.js';
+import { until } from '../until.js';
 import { startChaosConsole } from './chaos-console.js';
 
 async function start(t: ExecutionContext) {

@@ -6,8 +6,9 @@ import { writeChaosFile } from '../../chaos/chaos-file.js';
 import { startChaosCluster, type ChaosCluster } from '../../chaos/index.js';
 import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { connect, FulcrumError, type Client } from '../../src/index.js';
-import { until, untilAnswered } from '../integration/calls/client-helpers.js';
+import { untilAnswered } from '../integration/calls/client-helpers.js';
 import { RunningCli } from '../integration/cli/run-cli.js';
+import { until } from '../until.js';
 import { hasBrowser, launchBrowser } from './browser.js';
 import { MINUTES_5, openPage, shoot, withBrowser, type Screen } from './open-page.js';
 

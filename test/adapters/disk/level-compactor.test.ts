@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { folderMiB } from '../../../bench/resource-usage.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import { DiskMonitor } from '../../../src/adapters/disk/disk-monitor.js';
 import type { CompactionOptions } from '../../../src/adapters/disk/level-compactor.js';
 import { openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
@@ -14,6 +13,7 @@ import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { Store } from '../../../src/ports/store.js';
 import { textOf, textRecord } from '../../conformance/records.js';
 import { read, write } from '../../conformance/store-calls.js';
+import { until } from '../../until.js';
 
 const MEBIBYTE = 2 ** 20;
 /** With `largeText` as their values, these keys hold 12 MiB. */
@@ -24,10 +24,6 @@ async function newFolder(t: ExecutionContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-compactor-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
   return folder;
-}
-
-async function until(t: ExecutionContext, condition: () => boolean): Promise<void> {
-  t.true(await waitUntil(condition, 60_000));
 }
 
 function writeAll(store: Store, keys: readonly string[], record: () => ReplicaRecord | null): Promise<unknown> {
@@ -69,7 +65,7 @@ for (const [change, text] of [
     const changed = KEYS.filter((key) => !kept.includes(key));
     const before = (await read(store, kept)).map(textOf);
     await writeAll(store, changed, () => (text === undefined ? null : textRecord(text)));
-    await until(t, () => reclaimed.length > 0);
+    await until(() => reclaimed.length > 0);
     await store.close();
     t.deepEqual(failures, []);
     t.true(reclaimed[0]! > 10 * MEBIBYTE);
@@ -88,14 +84,15 @@ test.serial('a stall of the process during one pass does not postpone the next p
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
   await read(store, KEYS);
   await writeAll(store, KEYS, () => textRecord('small'));
-  await until(t, () => reclaimed.length > 0);
+  await until(() => reclaimed.length > 0);
   await store.close();
+  t.true(reclaimed[0]! > 0);
 });
 
 test('garbage left by an earlier process is freed without a new write', async (t) => {
   const folder = await filledFolder(t, true);
   const { store, reclaimed } = await openCompacting(folder);
-  await until(t, () => reclaimed.length > 0);
+  await until(() => reclaimed.length > 0);
   await store.close();
   t.true(folderMiB(folder) < 1);
 });
@@ -109,7 +106,7 @@ test('garbage inside a table of the deepest level is freed', async (t) => {
   await database.close();
   t.true(folderMiB(folder) > 11, 'a plain compaction leaves the garbage');
   const { store, reclaimed } = await openCompacting(folder);
-  await until(t, () => reclaimed.length > 0);
+  await until(() => reclaimed.length > 0);
   await store.close();
   t.true(folderMiB(folder) < 1);
 });
@@ -117,7 +114,7 @@ test('garbage inside a table of the deepest level is freed', async (t) => {
 test('a compaction that could fill the disk is reported and not started', async (t) => {
   const folder = await filledFolder(t, true);
   const { store, reclaimed, failures } = await openCompacting(folder, { freeBytes: async () => MEBIBYTE });
-  await until(t, () => failures.length > 0);
+  await until(() => failures.length > 0);
   t.regex(String(failures[0]), /needs 6\d MiB of free disk space, but only 1 MiB are free\. No data was changed/);
   await writeAll(store, ['later'], () => textRecord('later'));
   t.is(textOf((await read(store, ['later']))[0]), 'later');
@@ -137,7 +134,7 @@ test('closing at any stage of a compaction reports no failure and loses nothing'
       return Infinity;
     };
     const { store, failures } = await openCompacting(folder, { freeBytes });
-    await until(t, () => closing !== undefined);
+    await until(() => closing !== undefined);
     await closing;
     t.deepEqual(failures, []);
     const reopened = await openLevelStore({ folder });

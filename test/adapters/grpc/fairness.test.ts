@@ -7,7 +7,8 @@ import { UNREAD_BYTES_MAX } from '../../../src/core/defaults.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import type { Request } from '../../../src/core/request.js';
 import type { Clock } from '../../../src/ports/clock.js';
-import { FakeKv, get, RawClient, startWire, TestPipe, until } from '../transport-harness.js';
+import { FakeKv, get, RawClient, startWire, TestPipe } from '../transport-harness.js';
+import { until } from '../../until.js';
 
 const PIPE = '/fulcrum.v1.Kv/Pipe';
 const HELLO_FRAME = encodeClientHello({

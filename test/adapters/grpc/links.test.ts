@@ -6,9 +6,10 @@ import { sameState } from '../../../src/core/register/state.js';
 import { UNKNOWN_SOFTWARE_VERSION } from '../../../src/core/wire-version.js';
 import type { RequestFrame } from '../../../src/ports/peers.js';
 import { stateOf } from '../../conformance/records.js';
+import { until } from '../../until.js';
 import { EPOCHS, introduce, LOG, MEMBERS, node, NOWHERE, provenStream, withPair, reachedAt } from './link-node.js';
 import { UnreadStream } from './unread-stream.js';
-import { ending, type FakeLog, RawClient, until } from '../transport-harness.js';
+import { ending, type FakeLog, RawClient } from '../transport-harness.js';
 
 const BALLOT = { time: 1_700_000_000_000_000, node: 'a', incarnation: '0123456789abcdef', sub: 0 };
 

@@ -12,9 +12,10 @@ import { FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../../src/core/defau
 import { FulcrumError } from '../../../src/core/errors.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Reply, Request } from '../../../src/core/request.js';
+import { until } from '../../until.js';
 import { UnreadStream } from './unread-stream.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
-import { ending, get, HELLO, PROCESS, RawClient, startWire, TestPipe, until, type Wire } from '../transport-harness.js';
+import { ending, get, HELLO, PROCESS, RawClient, startWire, TestPipe, type Wire } from '../transport-harness.js';
 
 const PIPE = '/fulcrum.v1.Kv/Pipe';
 const CLIENT = { node: 'raw', incarnation: 'eeeeeeeeeeeeeeee' };

@@ -12,7 +12,8 @@ import { L4Balancer } from '../../../src/edge/balancer/l4-balancer.js';
 import { connect } from '../../../src/index.js';
 import type { ChangeSource } from '../../../src/ports/changes.js';
 import { fakeDns } from '../system/fake-dns.js';
-import { startWire, until } from '../transport-harness.js';
+import { startWire } from '../transport-harness.js';
+import { until } from '../../until.js';
 import { node, NOWHERE } from './link-node.js';
 
 const SLOW = { delayMs: 5_000 };

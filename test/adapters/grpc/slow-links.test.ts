@@ -9,7 +9,8 @@ import { withLength } from '../../../src/adapters/grpc/message-framing.js';
 import { PLAIN } from '../../../src/adapters/grpc/tls.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
-import { get, startWire, TestPipe, until } from '../transport-harness.js';
+import { get, startWire, TestPipe } from '../transport-harness.js';
+import { until } from '../../until.js';
 import { EPOCHS, node, NOWHERE } from './link-node.js';
 
 async function listen(t: ExecutionContext, server: Server): Promise<string> {

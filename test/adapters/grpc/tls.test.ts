@@ -5,9 +5,10 @@ import { watchNode } from '../../../src/adapters/grpc/admin/node-watch.js';
 import { createDialer } from '../../../src/adapters/grpc/tls.js';
 import type { Tls } from '../../../src/ports/tls.js';
 import { Authority } from '../../integration/edge/certificates.js';
+import { until } from '../../until.js';
 import { FakeLive } from './admin/fake-live.js';
 import { node, NOWHERE, type LinkNode } from './link-node.js';
-import { startWire, until } from '../transport-harness.js';
+import { startWire } from '../transport-harness.js';
 
 let ours: Authority;
 let theirs: Authority;

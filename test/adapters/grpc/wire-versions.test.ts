@@ -6,7 +6,8 @@ import { PIPE_PATH, WIRE_VERSION_HEADER } from '../../../src/adapters/grpc/frame
 import { encodeClientHello } from '../../../src/adapters/wire/pipe-frames.js';
 import { readFrame } from '../../../src/adapters/wire/frame-reader.js';
 import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
-import { ending, PROCESS, RawClient, startWire, until } from '../transport-harness.js';
+import { ending, PROCESS, RawClient, startWire } from '../transport-harness.js';
+import { until } from '../../until.js';
 import { node, type LinkNode } from './link-node.js';
 
 const [OLD, NEW] = [WIRE_VERSION_MIN, WIRE_VERSION_MAX];

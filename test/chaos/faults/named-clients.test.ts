@@ -2,7 +2,8 @@ import test from 'ava';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
 import { ClusterProxies } from '../../../chaos/toxiproxy/cluster-proxies.js';
 import type { Client } from '../../../src/index.js';
-import { until, untilAnswered } from '../../integration/calls/client-helpers.js';
+import { untilAnswered } from '../../integration/calls/client-helpers.js';
+import { until } from '../../until.js';
 
 const BRIEFLY = { timeoutMs: 1_000 };
 

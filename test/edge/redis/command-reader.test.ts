@@ -45,16 +45,23 @@ function isSame(a: readonly Buffer[], b: readonly Buffer[]): boolean {
   return a.length === b.length && a.every((one, index) => one.equals(b[index]!));
 }
 
-test('a large command that arrives in tiny chunks is parsed in linear time', (t) => {
+test.serial('a large command that arrives in tiny chunks is not copied again for each chunk', (t) => {
   const reader = new CommandReader(LIMITS);
   const bytes = encoded(['SET', 'k', new Uint8Array(900_000)]);
-  const started = performance.now();
+  const allocate = Buffer.allocUnsafeSlow.bind(Buffer);
+  t.teardown(() => void (Buffer.allocUnsafeSlow = allocate));
+  let allocatedBytes = 0;
+  Buffer.allocUnsafeSlow = (size) => {
+    allocatedBytes += size;
+    t.true(allocatedBytes <= 4 * bytes.length, 'the buffer grows geometrically');
+    return allocate(size);
+  };
   for (let at = 0; at < bytes.length; at += 10) {
     reader.feed(bytes.subarray(at, at + 10));
     if (at + 10 < bytes.length) t.is(reader.next(), undefined);
   }
   t.is(reader.next()?.bytes(2).length, 900_000);
-  t.true(performance.now() - started < 5_000);
+  t.true(allocatedBytes >= bytes.length);
 });
 
 test('inline commands support quotes and escapes', (t) => {

@@ -67,9 +67,18 @@ test('globs agree with equivalent regular expressions and with their literal pre
 });
 
 test('a pathological glob does not cause exponential backtracking', (t) => {
-  const started = performance.now();
-  t.false(matchesGlob(`${'a*'.repeat(500)}b`, 'a'.repeat(5_000)));
-  t.true(performance.now() - started < 1_000);
+  const pattern = `${'a*'.repeat(500)}b`;
+  let comparisons = 0;
+  const text = {
+    length: 5_000,
+    charCodeAt: (): number => {
+      comparisons += 1;
+      if (comparisons > pattern.length * text.length) t.fail('the number of comparisons is more than quadratic');
+      return 'a'.charCodeAt(0);
+    },
+  };
+  t.false(matchesGlob(pattern, text as unknown as string));
+  t.true(comparisons >= text.length);
 });
 
 test('numbers are parsed and formatted as in Redis', (t) => {

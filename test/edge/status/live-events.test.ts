@@ -6,7 +6,7 @@ import { LiveEvents } from '../../../src/edge/status/live-events.js';
 import { startStatusServer } from '../../../src/edge/status/status-server.js';
 import type { LiveSample } from '../../../src/core/live/live-sample.js';
 import { FakeLive, sampleOf } from '../../adapters/grpc/admin/fake-live.js';
-import { until } from '../../adapters/transport-harness.js';
+import { until } from '../../until.js';
 
 const silent = (): void => undefined;
 

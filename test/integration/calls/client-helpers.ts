@@ -21,11 +21,6 @@ export function connectToEachNode(
 /** Delay between retries. An immediate retry would fail again while a node is starting or a link is down. */
 export const PAUSE_MS = 50;
 
-/** Polls until the condition is true, sleeping between checks to leave CPU time for the cluster. */
-export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await holds())) await sleep(PAUSE_MS);
-}
-
 const TRANSIENT_CODES: readonly string[] = [
   'UNAVAILABLE',
   'TIMEOUT',

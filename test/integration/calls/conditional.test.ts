@@ -2,7 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { FulcrumError, type Client } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { PAUSE_MS, refusal, connectToEachNode, until, untilAnswered } from './client-helpers.js';
+import { until } from '../../until.js';
+import { PAUSE_MS, refusal, connectToEachNode, untilAnswered } from './client-helpers.js';
 
 /** Increments a counter until stopped, counting acknowledged and unknown outcomes separately. */
 class Incrementer {

@@ -4,7 +4,8 @@ import test from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
 import type { Client } from '../../../src/index.js';
 import { sharedCluster } from '../shared-cluster.js';
-import { putAll, until } from './client-helpers.js';
+import { until } from '../../until.js';
+import { putAll } from './client-helpers.js';
 import { codeOf, UnaryClient } from './unary-client.js';
 
 interface Item {

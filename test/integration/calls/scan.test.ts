@@ -3,7 +3,8 @@ import test, { type ExecutionContext } from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client, type Level, type Page, type PageOptions } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { connectToNode, putAll, until, untilAnswered } from './client-helpers.js';
+import { until } from '../../until.js';
+import { connectToNode, putAll, untilAnswered } from './client-helpers.js';
 import { codeOf, UnaryClient } from './unary-client.js';
 
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));

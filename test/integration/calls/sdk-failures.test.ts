@@ -11,11 +11,9 @@ import {
   type NodeMetrics,
 } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
+import { until } from '../../until.js';
 import { untilAnswered } from './client-helpers.js';
 
-const HEALED_WITHIN_MS = 2_000;
-/** Extra time allowed on a busy machine. */
-const SLACK_MS = 6_000;
 /** Generous timeout for calls whose latency is not under test. */
 const LONG_TIMEOUT_MS = 30_000;
 
@@ -25,16 +23,6 @@ async function start(
 ): Promise<{ cluster: LocalCluster; client: Client }> {
   const cluster = await sharedCluster();
   return { cluster, client: await clientOf(t, cluster, options) };
-}
-
-/** Waits for a condition and returns the elapsed milliseconds. Fails the test after 60 s. */
-async function until(t: ExecutionContext, what: string, holds: () => boolean | Promise<boolean>): Promise<number> {
-  const startedMs = performance.now();
-  while (!(await holds())) {
-    if (performance.now() - startedMs > 60_000) t.fail(`timed out waiting until ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  return performance.now() - startedMs;
 }
 
 function isConnected(client: Client, node: string): boolean {
@@ -54,15 +42,16 @@ async function keyOf(client: Client, node: string): Promise<string> {
   throw new Error(`none of 200 keys has ${node} as its primary`);
 }
 
-async function usedAgainAfter(t: ExecutionContext, client: Client, key: string, node: string): Promise<number> {
-  return until(t, `${node} is used again`, async () => {
+/** test/client/nodes/heartbeat.test.ts checks in virtual time how soon the client returns to a node. */
+async function untilUsedAgain(client: Client, key: string, node: string): Promise<void> {
+  await until(async () => {
     try {
       return (await client.put(key, 'again')).receipt.coordinator === node;
     } catch (error) {
       if (error instanceof FulcrumError) return false;
       throw error;
     }
-  });
+  }, `${node} is used again`);
 }
 
 test.serial('an idle client detects a paused node, reconnects, and uses the node again after it resumes', async (t) => {
@@ -71,14 +60,12 @@ test.serial('an idle client detects a paused node, reconnects, and uses the node
   const told: ClientEvent[] = [];
   client.onEvent((event) => told.push(event));
   await cluster.pause('n2');
-  await until(t, 'n2 is marked as disconnected', () => !isConnected(client, 'n2'));
+  await until(() => !isConnected(client, 'n2'), 'n2 is marked as disconnected');
   const { receipt } = await client.put(key, 'meanwhile');
   t.not(receipt.coordinator, 'n2');
-  await until(t, 'the connection to n2 is dropped', () => !nodeMetrics(client, 'n2').silent);
+  await until(() => !nodeMetrics(client, 'n2').silent, 'the connection to n2 is dropped');
   await cluster.resume('n2');
-  const tookMs = await usedAgainAfter(t, client, key, 'n2');
-  t.true(tookMs < HEALED_WITHIN_MS + SLACK_MS, `${tookMs} ms`);
-  t.log(`used again ${Math.round(tookMs)} ms after it resumed`);
+  await untilUsedAgain(client, key, 'n2');
   const kinds = told.filter((event) => 'node' in event && event.node === 'n2').map(({ kind }) => kind);
   t.deepEqual(kinds.filter((kind) => kind === 'connection').length >= 2, true);
   t.true(kinds.includes('failover') && kinds.includes('failback'));
@@ -93,9 +80,7 @@ test.serial('the client fails over from a node killed under load, and uses it ag
   const failed = outcomes.flatMap((one) => (one.status === 'rejected' ? [(one.reason as FulcrumError).code] : []));
   t.deepEqual(failed, [], 'calls in flight on the killed node succeed');
   await cluster.restart('n3');
-  const tookMs = await usedAgainAfter(t, client, key, 'n3');
-  t.true(tookMs < HEALED_WITHIN_MS + SLACK_MS, `${tookMs} ms`);
-  t.log(`used again ${Math.round(tookMs)} ms after it was ready`);
+  await untilUsedAgain(client, key, 'n3');
 });
 
 test.serial('QUORUM calls fail fast and list the nodes if two of three circuit breakers are open', async (t) => {
@@ -109,21 +94,21 @@ test.serial('QUORUM calls fail fast and list the nodes if two of three circuit b
       .filter(({ code }) => code === 'CIRCUIT_OPEN');
   };
   const errors: FulcrumError[] = [];
-  await until(t, 'CIRCUIT_OPEN', async () => {
+  await until(async () => {
     errors.push(...(await refused()));
     return errors.length > 0;
-  });
+  }, 'CIRCUIT_OPEN');
   const [error] = errors;
   t.deepEqual(error!.missing?.toSorted(), ['n1', 'n2']);
   t.deepEqual([error!.definite, error!.required, error!.received], [true, 2, 1]);
   t.true(error!.retryAfterMs! > 0);
   await Promise.all([cluster.resume('n1'), cluster.resume('n2')]);
-  await until(t, 'reads succeed again', async () => {
+  await until(async () => {
     return client.get(keys[0]!).then(
       () => true,
       () => false,
     );
-  });
+  }, 'reads succeed again');
 });
 
 test.serial('close waits for in-flight calls, even if all nodes stall beyond the attempt timeout', async (t) => {
@@ -136,7 +121,7 @@ test.serial('close waits for in-flight calls, even if all nodes stall beyond the
     );
   await Promise.all(cluster.nodes.map(({ id }) => cluster.pause(id)));
   const closed = client.close();
-  await until(t, 'calls are retried', () => client.metrics().retries > 0);
+  await until(() => client.metrics().retries > 0, 'calls are retried');
   await Promise.all(cluster.nodes.map(({ id }) => cluster.resume(id)));
   await closed;
   await setImmediate();
@@ -154,7 +139,7 @@ test.serial('an idle client picks up a policy change and the new default level',
   const admin = await connectAdmin({ nodes: cluster.addresses });
   t.teardown(() => admin.close());
   await untilAnswered(() => admin.changePolicy('PC/EL'));
-  await until(t, 'the client has the new policy', () => client.cluster.policy === 'PC/EL');
+  await until(() => client.cluster.policy === 'PC/EL', 'the client has the new policy');
   t.is((await client.put('k', 2)).receipt.level, 'ONE');
   await untilAnswered(() => admin.changePolicy('PC/EC'));
 });

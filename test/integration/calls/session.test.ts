@@ -6,7 +6,7 @@ import type { HistoryEvent } from '../../../chaos/history.js';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client, type Policy } from '../../../src/index.js';
 import { sharedCluster } from '../shared-cluster.js';
-import { until } from './client-helpers.js';
+import { until } from '../../until.js';
 
 const KEYS = 3;
 const NODE_PAUSE_MS = 150;

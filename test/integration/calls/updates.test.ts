@@ -2,7 +2,7 @@ import test from 'ava';
 import { check, recordHistory } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
 import { connect } from '../../../src/index.js';
-import { until } from './client-helpers.js';
+import { until } from '../../until.js';
 
 const increment = (n = 0): number => n + 1;
 

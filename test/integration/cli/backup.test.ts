@@ -14,7 +14,8 @@ import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { USERS_KEY } from '../../../src/core/permissions.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
-import { putAll, until, untilAnswered } from '../calls/client-helpers.js';
+import { putAll, untilAnswered } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 import { cliIn, workFolder, type Finished } from './run-cli.js';
 
 const KEYS = Array.from({ length: 400 }, (_, index) => `key/${index}`);

@@ -2,6 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
+import { matchesTtl } from '../expiry-time.js';
 import { words } from './data-set.js';
 import { RunningCli, workFolder, type Finished } from './run-cli.js';
 
@@ -41,6 +42,7 @@ test('a key keeps its expiry time through export and import, and --dry-run store
   const run = (...args: string[]): Promise<Finished> =>
     new RunningCli(folder, [...args, '--cluster', cluster.file]).finished;
   const db = await cluster.connect();
+  const startedMs = Date.now();
   await db.put('session', 'ada', { ttlMs: 3_600_000 });
   const { expiresAtMs } = await db.get('session');
   const exported = await run('export', 'out.ndjson');
@@ -56,7 +58,7 @@ test('a key keeps its expiry time through export and import, and --dry-run store
   const imported = await run('import', 'out.ndjson');
   t.is(imported.code, 0);
   t.regex(imported.out, /^read 1 record: 1 key stored, 0 replaced by a later record, 0 skipped$/m);
-  t.true(Math.abs((await db.get('session')).expiresAtMs! - expiresAtMs!) < 60_000);
+  t.true(matchesTtl((await db.get('session')).expiresAtMs, 3_600_000, startedMs));
 });
 
 function keyOf(line: string): string {

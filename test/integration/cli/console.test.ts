@@ -5,7 +5,7 @@ import { startCluster } from '../../../cluster/index.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { connect, connectAdmin } from '../../../src/index.js';
 import { talkTo } from '../../console/console-client.js';
-import { until } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
 const MINUTES_5 = 300_000;

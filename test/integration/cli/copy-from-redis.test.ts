@@ -10,6 +10,7 @@ import { startCluster } from '../../../cluster/index.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { CertificateFolder } from '../../../src/adapters/cluster-file/certificate-folder.js';
+import { matchesTtl } from '../expiry-time.js';
 import { RunningCli, workFolder } from './run-cli.js';
 
 const whereInstalled = spawnSync('redis-server', ['--version']).status === 0 ? test.serial : test.skip;
@@ -55,6 +56,7 @@ whereInstalled('copy --from copies strings with their TTLs, and reports what it 
   const { url, redis, copy, stop } = await startRedis(t);
   await redis.mSet(Array.from({ length: 600 }, (_, i): [string, string] => [`k${i}`, `v${i}`]));
   await redis.set(Buffer.from([0xff]), Buffer.from([0, 0xfe]));
+  const startedMs = Date.now();
   await redis.pSetEx('session', 3_600_000, 'ada');
   await redis.set('large', 'x'.repeat(1024 * 1024 + 1));
   await redis.hSet('profile', 'name', 'Ada');
@@ -74,7 +76,7 @@ whereInstalled('copy --from copies strings with their TTLs, and reports what it 
   const db = await cluster.connect();
   t.like(await db.get('k599'), { value: Buffer.from('v599'), expiresAtMs: undefined });
   t.deepEqual((await db.get('$bytes:\xff')).value, Buffer.from([0, 0xfe]));
-  t.true(Math.abs((await db.get('session')).expiresAtMs! - Date.now() - 3_600_000) < 120_000);
+  t.true(matchesTtl((await db.get('session')).expiresAtMs, 3_600_000, startedMs));
 
   t.regex((await copy(`${url}/1`)).out, /Nothing was copied.*list: 1/);
   const refused = await copy(url.replace('SECRET', 'WRONG_SECRET'));

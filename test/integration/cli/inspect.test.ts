@@ -5,7 +5,7 @@ import { startCluster } from '../../../cluster/index.js';
 import { AdminPool } from '../../../src/adapters/grpc/admin/admin-pool.js';
 import { USERS_KEY } from '../../../src/core/permissions.js';
 import { connect } from '../../../src/index.js';
-import { until } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 import { RunningCli, workFolder } from './run-cli.js';
 
 interface Inspected {

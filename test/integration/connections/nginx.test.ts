@@ -4,7 +4,8 @@ import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { connect } from '../../../src/index.js';
 import { node, NOWHERE } from '../../adapters/grpc/link-node.js';
-import { FakeKv, get, startWire, TestPipe, until } from '../../adapters/transport-harness.js';
+import { FakeKv, get, startWire, TestPipe } from '../../adapters/transport-harness.js';
+import { until } from '../../until.js';
 import { NGINX, startNginx } from './nginx.js';
 
 const withNginx = NGINX === undefined ? test.serial.skip : test.serial;

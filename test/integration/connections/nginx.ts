@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
-import { until } from '../../adapters/transport-harness.js';
+import { until } from '../../until.js';
 
 export const NGINX = ['nginx', '/usr/sbin/nginx'].find((command) => spawnSync(command, ['-v']).status === 0);
 

@@ -1,7 +1,7 @@
 /** Runs the SDK conformance suite as an unprivileged user whose token grants access to some key prefixes only. */
 import { startCluster } from '../../../cluster/index.js';
 import { connect, type FulcrumError } from '../../../src/index.js';
-import { until } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 import { testConnectionMode } from './suite.js';
 
 const PREFIXES = 'abcdefghijklmnopqrstuvwxyz'.split('');

@@ -1,7 +1,7 @@
 /** Conditional writes through `fulcrum gateway` against a real cluster. */
 import test from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
-import { until } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 import { startGatewayProcess } from './gateway-process.js';
 
 type Headers = Record<string, string>;

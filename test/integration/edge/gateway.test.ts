@@ -1,7 +1,8 @@
 /** Tests the HTTP gateway (`fulcrum gateway`) as a child process in front of a real cluster. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { until, untilAnswered } from '../calls/client-helpers.js';
+import { untilAnswered } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 import { startGatewayProcess } from './gateway-process.js';
 import { RunningCli } from '../cli/run-cli.js';
 

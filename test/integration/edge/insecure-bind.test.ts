@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import type { Topology } from '../../../src/core/cluster-file/topology.js';
-import { until } from '../calls/client-helpers.js';
 import { RunningCli } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 const ANYWHERE = '0.0.0.0';
 

@@ -11,9 +11,10 @@ import { COMPARE_AND_SET, READ, WRITE } from '../../../src/adapters/cassandra/sc
 import { connect, type Client, type ConnectOptions } from '../../../src/index.js';
 import { PROTOCOL_ERRORS } from '../../adapters/cassandra/protocol-errors.js';
 import { withCassandra } from '../../chaos/cassandra/with-cassandra.js';
-import { refusal, until } from '../calls/client-helpers.js';
+import { refusal } from '../calls/client-helpers.js';
 import { CLI, workFolder } from '../cli/run-cli.js';
 import { Authority } from '../edge/certificates.js';
+import { until } from '../../until.js';
 import { startCqlProxy } from './cql-proxy.js';
 
 const TIMEOUT_MS = 30_000;

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { Level } from '../../../src/index.js';
 import { refusal } from '../calls/client-helpers.js';
+import { matchesTtl } from '../expiry-time.js';
 import type { Cases } from './cases.js';
 
 const WAIT_MS = 60_000;
@@ -126,10 +127,11 @@ export const keyCalls: Cases = {
 
   'update keeps the expiry time, and an expired key can be created again': async (t, connect) => {
     const db = await connect(t);
+    const startedMs = Date.now();
     await db.put('visits', 1, { ttlMs: 3_000, ...QUORUM });
     await db.create('kept', 1, { ttlMs: 3_000 });
     const read = await db.get('visits', QUORUM);
-    t.true(read.expiresAtMs !== undefined && Math.abs(read.expiresAtMs - Date.now()) < WAIT_MS);
+    t.true(matchesTtl(read.expiresAtMs, 3_000, startedMs));
     const next = (n: number | undefined): number => (n ?? 0) + 1;
     t.is((await db.update('visits', next)).value, 2);
     t.is((await db.update('kept', next, { ttlMs: Infinity })).value, 2);

@@ -1,8 +1,9 @@
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { getJson } from '../../../cluster/processes/http-json.js';
-import { putAll, connectToNode, until, untilAnswered } from '../calls/client-helpers.js';
+import { putAll, connectToNode, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 const KEYS = 300;
 

@@ -2,8 +2,9 @@ import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { getText } from '../edge/http-text.js';
 import type { Client, Policy, ReportedConflict } from '../../../src/index.js';
-import { putAll, connectToNode, until, untilAnswered, untilMissing } from '../calls/client-helpers.js';
+import { putAll, connectToNode, untilAnswered, untilMissing } from '../calls/client-helpers.js';
 import { cliIn } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `both/${index}`);
 const WRITES_A_SIDE = 3;
@@ -102,5 +103,5 @@ function checkEntry(
   t.is(discarded.value, value);
   t.not(winner.value, value);
   t.true(heldBy.length > 0);
-  t.true(Math.abs(Date.now() - seenAtMs) < 3_600_000);
+  t.true(seenAtMs >= performance.timeOrigin && seenAtMs <= Date.now() + 1_000);
 }

@@ -7,8 +7,8 @@ import test from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { getJson } from '../../../cluster/processes/http-json.js';
 import type { Topology } from '../../../src/core/cluster-file/topology.js';
-import { until } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
+import { until } from '../../until.js';
 
 const NODE_PROCESS = fileURLToPath(new URL('../../../src/bin/node-process.js', import.meta.url));
 

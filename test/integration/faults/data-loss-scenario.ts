@@ -4,7 +4,8 @@ import { startChaosCluster } from '../../../chaos/index.js';
 import { readinessAt } from '../../../cluster/processes/readiness.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { FulcrumError } from '../../../src/index.js';
-import { putAll, until, untilAnswered } from '../calls/client-helpers.js';
+import { putAll, untilAnswered } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `key/${index}`);
 const LAST_KEY = KEYS.at(-1)!;

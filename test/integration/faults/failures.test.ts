@@ -1,22 +1,13 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
-import { PAUSE_MS, refusal } from '../calls/client-helpers.js';
+import { refusal } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
+import { until } from '../../until.js';
 
 async function start(t: ExecutionContext): Promise<{ cluster: LocalCluster; client: Client }> {
   const cluster = await sharedCluster();
   return { cluster, client: await clientOf(t, cluster) };
-}
-
-/** Retries a call until `good` accepts its result, because detecting a killed node takes time. */
-async function until<T>(call: () => Promise<T>, good: (answer: T) => boolean): Promise<T> {
-  for (;;) {
-    const answer = await call();
-    if (good(answer)) return answer;
-    await sleep(PAUSE_MS);
-  }
 }
 
 test.serial('with one of three nodes killed, QUORUM succeeds and ALL reports the missing node', async (t) => {
@@ -29,10 +20,10 @@ test.serial('with one of three nodes killed, QUORUM succeeds and ALL reports the
   t.is(read.value, 2);
   t.is(read.receipt.guarantee, 'linearizable');
 
-  const definite = await until(
-    () => refusal(client.put('all', 3, { level: 'ALL' })),
-    (error) => error.code === 'UNAVAILABLE',
-  );
+  const definite = await until(async () => {
+    const error = await refusal(client.put('all', 3, { level: 'ALL' }));
+    return error.code === 'UNAVAILABLE' && error;
+  });
   t.true(definite.definite);
   t.deepEqual(definite.missing, ['n3']);
   t.is(definite.required, 3);
@@ -47,10 +38,10 @@ test.serial('with two nodes of three killed, QUORUM is refused as UNAVAILABLE an
   await client.put('key', 'value');
   await Promise.all([cluster.kill('n1'), cluster.kill('n3')]);
   // Probe with another key, because a write sent before the failure is detected may be applied.
-  await until(
-    () => refusal(client.put('elsewhere', 'other', { level: 'QUORUM' })),
-    ({ code, missing }) => code === 'UNAVAILABLE' && missing?.length === 2,
-  );
+  await until(async () => {
+    const { code, missing } = await refusal(client.put('elsewhere', 'other', { level: 'QUORUM' }));
+    return code === 'UNAVAILABLE' && missing?.length === 2;
+  });
   const write = await refusal(client.put('key', 'other', { level: 'QUORUM' }));
   t.is(write.code, 'UNAVAILABLE');
   t.true(write.definite);
@@ -84,18 +75,15 @@ test.serial('QUORUM succeeds while a node is paused, and ALL succeeds after it r
   await client.put('paused', 1, { level: 'QUORUM' });
   t.is((await client.get('paused', { level: 'QUORUM' })).value, 1);
   await cluster.resume('n1');
-  const receipt = await until(
-    async () => {
-      try {
-        return (await client.put('paused', 2, { level: 'ALL' })).receipt;
-      } catch (error) {
-        if (error instanceof FulcrumError) return undefined;
-        throw error;
-      }
-    },
-    (answer) => answer !== undefined,
-  );
-  t.is(receipt?.acks, 3);
+  const receipt = await until(async () => {
+    try {
+      return (await client.put('paused', 2, { level: 'ALL' })).receipt;
+    } catch (error) {
+      if (error instanceof FulcrumError) return undefined;
+      throw error;
+    }
+  });
+  t.is(receipt.acks, 3);
 });
 
 test.serial('with five nodes and three replicas, every key is readable through every node', async (t) => {

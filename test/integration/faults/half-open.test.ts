@@ -5,8 +5,6 @@ import { FulcrumError, type Client, type NodeMetrics } from '../../../src/index.
 import { clientOf, sharedChaosCluster } from '../shared-cluster.js';
 
 const WAIT_MS = 60_000;
-/** Time limit for the client to recover: two seconds, plus an allowance for a busy machine. */
-const USED_AGAIN_WITHIN_MS = 2_000 + 6_000;
 
 function nodeOf(client: Client, node: string): NodeMetrics {
   return client.metrics().nodes.find((one) => one.node === node)!;
@@ -37,10 +35,7 @@ test.serial('the client detects a connection that drops traffic in either direct
     t.not(await coordinatorOf(client, key), 'n2', `${cut}: calls fail over`);
     t.true(await waitUntil(() => !nodeOf(client, 'n2').silent, WAIT_MS), `${cut}: the connection is dropped`);
     await cluster.heal();
-    const healedMs = performance.now();
+    // test/client/nodes/heartbeat.test.ts checks the recovery time in virtual time.
     t.true(await waitUntil(async () => (await coordinatorOf(client, key)) === 'n2', WAIT_MS), `${cut}: used again`);
-    const tookMs = performance.now() - healedMs;
-    t.log(`${cut}: used again ${Math.round(tookMs)} ms after the heal`);
-    t.true(tookMs < USED_AGAIN_WITHIN_MS, `${cut}: ${tookMs} ms`);
   }
 });

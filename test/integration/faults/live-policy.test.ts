@@ -6,7 +6,8 @@ import type { HistoryEvent } from '../../../chaos/history.js';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
 import { recordHistory } from '../../../chaos/record-history.js';
 import { FulcrumError, type Client, type Policy, type PolicyStep } from '../../../src/index.js';
-import { PAUSE_MS, connectToNode, until, untilAnswered } from '../calls/client-helpers.js';
+import { PAUSE_MS, connectToNode, untilAnswered } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 /** Paces the load so that it does not saturate the machine. */

@@ -2,8 +2,9 @@ import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { Client, FulcrumError, Policy } from '../../../src/index.js';
-import { refusal, connectToNode, until, untilAnswered, untilMissing } from '../calls/client-helpers.js';
+import { refusal, connectToNode, untilAnswered, untilMissing } from '../calls/client-helpers.js';
 import { sharedChaosCluster } from '../shared-cluster.js';
+import { until } from '../../until.js';
 
 const N1_ALONE = 'n1 | n2 n3';
 

@@ -2,7 +2,8 @@ import test from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { BALLOT_LAG_MAX_MS } from '../../../src/core/defaults.js';
 import type { Client } from '../../../src/index.js';
-import { connectToNode, until, untilAnswered, untilMissing } from '../calls/client-helpers.js';
+import { connectToNode, untilAnswered, untilMissing } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 
 /** Enough keys for each node to own some. */
 const KEYS_PER_REQUEST = 9;

@@ -2,9 +2,9 @@
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { connect } from '../../../src/index.js';
-import { until } from '../calls/client-helpers.js';
 import { RunningCli } from '../cli/run-cli.js';
 import { startGatewayProcess } from '../edge/gateway-process.js';
+import { until } from '../../until.js';
 import { Load } from './load.js';
 
 test('all nodes are exchanged behind the gateway and the balancer, and no call fails', async (t) => {

@@ -5,8 +5,9 @@ import { logTail } from '../../../cluster/processes/node-log.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { MemberChange } from '../../../src/index.js';
-import { putAll, refusal, until, untilAnswered } from '../calls/client-helpers.js';
+import { putAll, refusal, untilAnswered } from '../calls/client-helpers.js';
 import { clientOf } from '../shared-cluster.js';
+import { until } from '../../until.js';
 
 const ENTRIES = Array.from({ length: 200 }, (_, index) => ({ key: `key/${index}`, value: index }));
 

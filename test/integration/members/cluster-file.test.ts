@@ -4,8 +4,8 @@ import { startCluster } from '../../../cluster/index.js';
 import { withNewNode } from '../../../cluster/planned-topology.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { readClusterFile, writeClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
-import { until } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 const namedIn = async (file: string): Promise<string[]> =>
   (await readClusterFile(file))!.topology.nodes.map(({ id }) => id);

@@ -1,8 +1,8 @@
 /** The membership commands of the CLI: add, remove, replace and replicas. */
 import test from 'ava';
 import type { Members } from '../../../src/index.js';
-import { until } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder, type Finished } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 const documentOf = ({ out }: Finished): unknown => JSON.parse(out);
 

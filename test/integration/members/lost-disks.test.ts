@@ -4,9 +4,10 @@
 import { rm } from 'node:fs/promises';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { putAll, refusal, until, untilAnswered } from '../calls/client-helpers.js';
+import { putAll, refusal, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, workFolder, type Finished } from '../cli/run-cli.js';
 import { clientOf } from '../shared-cluster.js';
+import { until } from '../../until.js';
 
 const LOST = ['n2', 'n3'];
 

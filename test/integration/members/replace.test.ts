@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import test from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
-import { putAll, refusal, until, untilAnswered } from '../calls/client-helpers.js';
+import { putAll, refusal, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 test.serial('replace fails and keeps the disk if keys would lose their majority', async (t) => {
   t.timeout(180_000);

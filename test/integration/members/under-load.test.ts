@@ -1,7 +1,8 @@
 /** Membership changes under load must lose no acknowledged write and fail no call. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { putAll, until } from '../calls/client-helpers.js';
+import { putAll } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 import { Load } from './load.js';
 
 const KEYS = 300;

@@ -7,8 +7,8 @@ import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { fixture } from '../../fixtures/fixture.js';
-import { until } from '../calls/client-helpers.js';
 import { cliIn, workFolder } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 import { Load } from './load.js';
 
 const [OLD, NEW] = [WIRE_VERSION_MIN, WIRE_VERSION_MAX];

@@ -7,8 +7,8 @@ import { startCluster } from '../../../cluster/index.js';
 import { CERTIFICATE_FILES } from '../../../src/adapters/cluster-file/certificate-files.js';
 import { readClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
 import { connect } from '../../../src/index.js';
-import { until } from '../calls/client-helpers.js';
 import { cliIn, workFolder } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 const ADDRESSES = ['127.0.0.1', '127.0.0.1', '127.0.0.1'];
 

@@ -6,8 +6,8 @@ import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { isNodeExposed } from '../../../src/bin/node-process/exposure.js';
 import type { NodeTopology, Topology } from '../../../src/core/cluster-file/topology.js';
 import { RawRedis, replyText } from '../../edge/redis/raw-redis.js';
-import { until } from '../calls/client-helpers.js';
 import { Authority, certificateFolder } from '../edge/certificates.js';
+import { until } from '../../until.js';
 
 /** Resolves to 127.0.0.1, but `isLoopback` does not know this spelling, so the test opens no port to other machines. */
 const SEEMINGLY_REMOTE = '127.1';

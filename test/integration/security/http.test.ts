@@ -4,7 +4,7 @@ import { request as askSecurely } from 'node:https';
 import { text } from 'node:stream/consumers';
 import test from 'ava';
 import { startGatewayProcess } from '../edge/gateway-process.js';
-import { until } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 import { securedCluster } from './secured-cluster.js';
 
 interface HttpReply {

@@ -1,8 +1,8 @@
 /** Tests the Redis endpoint with TLS, user authentication and permissions. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { until } from '../calls/client-helpers.js';
 import { startRedisProcess } from '../edge/redis-process.js';
+import { until } from '../../until.js';
 import { securedCluster } from './secured-cluster.js';
 
 test('the Redis endpoint enforces authentication and permissions, with and without TLS', async (t) => {

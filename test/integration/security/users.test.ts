@@ -13,11 +13,8 @@ import { createDialer } from '../../../src/adapters/grpc/tls.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { connect, connectAdmin, FulcrumError, type Client } from '../../../src/index.js';
 import { ending, RawClient } from '../../adapters/transport-harness.js';
-import { until } from '../calls/client-helpers.js';
 import { cliIn, workFolder } from '../cli/run-cli.js';
-
-/** A user change should reach every node within one second. The rest is an allowance for slow machines. */
-const IN_FORCE_MS = 5_000;
+import { until } from '../../until.js';
 
 /** Connects with only addresses and a token (no cluster file), retrying until it succeeds. */
 async function clientWith(
@@ -151,22 +148,13 @@ test('rotating a token or removing a user revokes access on every node, includin
   await watch.begun;
   const next = watch.next();
   const second = await operators.rotateUser('ada');
-  const rotatedMs = performance.now();
-  const ends = await Promise.all(
-    streams.map((end) => end.then((why) => [why, performance.now() - rotatedMs] as const)),
-  );
   t.deepEqual(
-    ends.map(([why]) => why),
-    ends.map(() => 'UNAUTHENTICATED'),
+    await Promise.all(streams),
+    streams.map(() => 'UNAUTHENTICATED'),
   );
+  const served = await Promise.all(everywhere.map((client) => isServed(client, 'shop/1')));
+  t.false(served.includes(true), 'a node that has ended the streams of a token accepts no further call with it');
   await t.throwsAsync(next, { code: 'UNAUTHENTICATED' });
-  await Promise.all(everywhere.map((client) => until(async () => !(await isServed(client, 'shop/1')))));
-  const tookMs = performance.now() - rotatedMs;
-  t.log(
-    `revoked on every node after ${Math.round(tookMs)} ms; streams ended after`,
-    ends.map(([, ms]) => Math.round(ms)),
-  );
-  t.true(tookMs < IN_FORCE_MS);
 
   const again = await clientWith(t, cluster.addresses, second);
   t.regex((await run('user', 'remove', 'ada', ...at)).out, /no users left, so only root.*fulcrum user open/);
@@ -202,8 +190,6 @@ test('a partitioned node enforces its last known permissions and rejects user ch
   await operators.removeUser('ada');
   t.true(await isServed(ada, 'shop/1'), 'the removal cannot reach the partitioned node');
   await cluster.heal();
-  const healedMs = performance.now();
   await until(async () => !(await isServed(ada, 'shop/1')));
-  t.log(`n1 applied the removal ${Math.round(performance.now() - healedMs)} ms after the partition healed`);
   t.deepEqual((await operators.users()).users, []);
 });

@@ -2,8 +2,9 @@ import { dirname } from 'node:path';
 import test from 'ava';
 import { createClient } from 'redis';
 import { startCluster } from '../../../cluster/index.js';
-import { until, untilAnswered } from '../calls/client-helpers.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, RunningCli } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `key/${index}`);
 

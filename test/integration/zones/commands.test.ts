@@ -5,8 +5,9 @@ import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { SECRET_FILE } from '../../../src/adapters/cluster-file/cluster-secret.js';
 import type { Topology } from '../../../src/core/cluster-file/topology.js';
-import { putAll, until, untilAnswered } from '../calls/client-helpers.js';
+import { putAll, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 const ZONES = ['eu', 'us', 'ap'];
 const ENTRIES = Array.from({ length: 100 }, (_, index) => ({ key: `key/${100 + index}`, value: index }));

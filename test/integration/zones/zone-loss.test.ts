@@ -4,8 +4,9 @@ import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import type { Client } from '../../../src/index.js';
-import { putAll, until } from '../calls/client-helpers.js';
+import { putAll } from '../calls/client-helpers.js';
 import { Load } from '../members/load.js';
+import { until } from '../../until.js';
 
 const ZONES = ['eu', 'us', 'ap'];
 const PATIENT = { timeoutMs: 30_000, attemptTimeoutMs: 5_000 };

@@ -2,7 +2,8 @@ import test from 'ava';
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import { ADMIN_SERVICE } from '../../../../src/adapters/grpc/grpc-services.js';
 import type { Conflict } from '../../../../src/core/repair/conflict-ledger.js';
-import { startWire, TestPipe, until, type Wire } from '../../transport-harness.js';
+import { startWire, TestPipe, type Wire } from '../../transport-harness.js';
+import { until } from '../../../until.js';
 
 /** A generic gRPC client that uses only the proto definitions. */
 class AdminCaller {

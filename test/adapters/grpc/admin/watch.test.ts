@@ -2,9 +2,10 @@ import test, { type ExecutionContext } from 'ava';
 import type { FulcrumError } from '../../../../src/core/errors.js';
 import type { LiveSample } from '../../../../src/core/live/live-sample.js';
 import { watchNode } from '../../../../src/adapters/grpc/admin/node-watch.js';
+import { until } from '../../../until.js';
 import { FakeLive, sampleOf } from './fake-live.js';
 import { UnreadStream } from '../unread-stream.js';
-import { startWire, until } from '../../transport-harness.js';
+import { startWire } from '../../transport-harness.js';
 
 /** Removes undefined fields with a JSON round trip. */
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
