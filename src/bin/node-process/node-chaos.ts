@@ -2,10 +2,12 @@
 import { FaultyStore } from '../../adapters/disk/faulty-store.js';
 import { SkewedClock } from '../../adapters/system/skewed-clock.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
-import { CachedClock } from '../../adapters/system/cached-clock.js';
+import { CachedClock } from '../../ports/cached-clock.js';
 import type { NodeChaos } from '../../ports/chaos.js';
 import type { Clock } from '../../ports/clock.js';
 import type { LoggedStore } from '../../ports/store.js';
+
+const RESOLVED = Promise.resolve();
 
 export interface NodePlatform {
   readonly clock: Clock;
@@ -16,7 +18,8 @@ export interface NodePlatform {
 }
 
 export function createPlatform(node: string, forChaos: boolean): NodePlatform {
-  const turnClock = new CachedClock(systemClock);
+  // Invalidate the cached time in a microtask, because setImmediate could cost an extra event loop iteration.
+  const turnClock = new CachedClock(systemClock, (invalidate) => void RESOLVED.then(invalidate));
   if (!forChaos) return { clock: turnClock, store: (real) => real, chaos: undefined };
   const clock = new SkewedClock(turnClock);
   let disk: FaultyStore | undefined;

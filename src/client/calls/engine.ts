@@ -14,6 +14,7 @@ import {
   type Call,
   type AttemptChannel,
 } from '../call.js';
+import { CachedClock } from '../../ports/cached-clock.js';
 import { ClusterClock } from '../cluster-clock.js';
 import { TimerWheel } from '../timer-wheel.js';
 import { Events } from '../events.js';
@@ -30,7 +31,6 @@ import { toAnswerError } from '../results.js';
 import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } from './attempt-timeout.js';
 import { noteRefusal, Retries, type FailureReason } from './retries.js';
 import { Straggler, Stragglers, notePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
-import { CachedClock } from './cached-clock.js';
 import { Pacing, isRateLimit, type PacingOptions } from './pacing.js';
 import { SlowTransfers } from './slow-transfers.js';
 
@@ -92,12 +92,12 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   /** Returns the monotonic time, which may be cached from earlier in this event loop iteration. */
   now(): number {
-    return this.#clock.now();
+    return this.#clock.monotonicMs();
   }
 
   /** Returns the uncached monotonic time. New deadlines need it, because the event loop may have been blocked. */
   exactNow(): number {
-    return this.#clock.exactNow();
+    return this.#clock.exactMonotonicMs();
   }
 
   /** Gives later writes a timestamp above `time`, unless `time` is beyond the allowed clock skew. */
