@@ -3,6 +3,7 @@ import type { Topology } from '../src/core/cluster-file/topology.js';
 import { launchCluster, START_CLUSTER, type StartClusterOptions } from '../cluster/start-cluster.js';
 import { LocalCluster, type LaunchedCluster } from '../cluster/local-cluster.js';
 import { processState } from '../cluster/processes/process-state.js';
+import { MAP_ADDRESS, type AddressMappingOption } from '../src/adapters/grpc/address-mapping.js';
 import { checkOptions, type OptionNames } from '../src/core/option-names.js';
 import type { Client, ConnectOptions } from '../src/index.js';
 import { ChaosControls } from './chaos-controls.js';
@@ -11,7 +12,6 @@ import type { ResetOptions } from './faults/link-faults.js';
 import type { Network, PlacedToxic } from './network.js';
 import { CLIENTS } from './parties.js';
 import { ProxiedLinks } from './proxied-links.js';
-import { connectRouted } from './routed-client.js';
 import type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 import { plannedZoneSettings } from './zone-settings.js';
 
@@ -125,9 +125,8 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
       return super.openClient({ ...options, zone: options.zone ?? this.network.zoneOf(CLIENTS) });
     }
     await this.#links.addClient({ name, zone: options.zone });
-    return connectRouted({ ...options, zone: this.network.zoneOf(name) }, (address) =>
-      this.network.route(name, address),
-    );
+    const proxies: AddressMappingOption = { [MAP_ADDRESS]: (address) => this.network.route(name, address) };
+    return super.openClient({ ...options, ...proxies, zone: this.network.zoneOf(name) });
   }
 
   /** Returns the name of the proxies that a client uses. Unnamed clients share the proxies of their zone. */

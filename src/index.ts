@@ -5,6 +5,7 @@ import { environmentUrl } from './adapters/cluster-file/environment-url.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
 import { clusterPath } from './adapters/cluster-file/cluster-path.js';
 import { clientAddress, type NodeTopology } from './core/cluster-file/topology.js';
+import { MAP_ADDRESS, withAddressMapping, type AddressMappingOption } from './adapters/grpc/address-mapping.js';
 import { GrpcPipeTransport } from './adapters/grpc/grpc-pipe.js';
 import { lazyChangeTransport } from './adapters/grpc/watch/lazy-transport.js';
 import { systemClock } from './adapters/system/system-clock.js';
@@ -138,6 +139,8 @@ export type { Zones } from './core/placement/zones.js';
 export type { Grants } from './core/permissions.js';
 export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport } from './ports/admin.js';
 
+type InternalOptions = CodecOption & AddressMappingOption;
+
 const TARGET_OPTIONS: OptionNames<AdminConnectOptions> = { nodes: true, cluster: true, tls: true, token: true };
 const CONNECT: OptionNames<ConnectOptions> = { ...CLIENT, ...TARGET_OPTIONS, url: true, waitForReadyMs: true };
 
@@ -159,17 +162,23 @@ const SYSTEM_DEPS = { clock: systemClock, random: systemRandom };
  * await client.close();
  */
 export async function connect(options: ConnectOptions | string = {}): Promise<Client> {
-  const asked: ConnectOptions & CodecOption = typeof options === 'string' ? parseTarget(options) : options;
+  const asked: ConnectOptions & InternalOptions = typeof options === 'string' ? parseTarget(options) : options;
   checkOptions<ConnectOptions>('connect', asked, CONNECT);
   const { waitForReadyMs = 0, ...rest } = withoutUndefined(snapshot(asked));
-  await waitForReady(() => openClient({ ...rest, onCall: undefined }), waitForReadyMs, systemClock);
-  return openClient(rest, asked[VALUE_CODEC]);
+  const { [MAP_ADDRESS]: mapAddress, [VALUE_CODEC]: codec } = asked;
+  await waitForReady(() => openClient({ ...rest, onCall: undefined }, mapAddress), waitForReadyMs, systemClock);
+  return openClient(rest, mapAddress, codec);
 }
 
-async function openClient(asked: ConnectOptions, codec = new MsgpackValueCodec()): Promise<Client> {
+async function openClient(
+  asked: ConnectOptions,
+  mapAddress?: (address: string) => string,
+  codec = new MsgpackValueCodec(),
+): Promise<Client> {
   const url = urlOf(asked);
   const backend = url?.startsWith(KEYSPACE_SCHEME) ? await cassandraBackend(url, asked) : await fulcrumBackend(asked);
-  const { nodes, attemptTimeoutMs, transport, changes } = backend;
+  const { nodes, attemptTimeoutMs } = backend;
+  const { transport, changes } = mapAddress ? withAddressMapping(backend, mapAddress) : backend;
   const settings = settingsOf({ attemptTimeoutMs, ...asked }, nodes);
   return Client.open(settings, { ...SYSTEM_DEPS, codec, seal: hmacCursorSeal, transport, changes, warn: warnOnce });
 }
