@@ -117,6 +117,7 @@ const RECEIPT_FIELDS: { readonly [F in keyof Required<HistoryReceipt>]: Field } 
   replayed: FLAG,
   superseded: FLAG,
   afterLatencyWrite: FLAG,
+  mayDiverge: FLAG,
   version: TEXT,
   serverMs: AMOUNT,
 };

@@ -1,7 +1,7 @@
 /** The result types of reads and writes, and their conversion from wire replies. */
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
-import type { Receipt, ReceiptShape } from '../core/receipt.js';
+import { mayDiverge, type Receipt, type ReceiptShape } from '../core/receipt.js';
 import { FulcrumError, invalidArgument } from '../core/errors.js';
 import { isFound, type ErrorReply, type MutateReply, type ValueReply } from '../core/request.js';
 import { formatVersion } from '../core/register/version.js';
@@ -119,6 +119,7 @@ function toReceipt(shape: ReceiptShape, version: string | undefined, serverMicro
     replayed: shape.replayed,
     superseded: shape.superseded,
     afterLatencyWrite: shape.afterLatencyWrite,
+    mayDiverge: mayDiverge(shape),
     version,
     serverMs: serverMicros / 1_000,
   };
@@ -154,6 +155,7 @@ export function hitReceipt(level: Level, policy: Policy, version: string | undef
     replayed: false,
     superseded: false,
     afterLatencyWrite: false,
+    mayDiverge: false,
     version,
     serverMs: 0,
   };

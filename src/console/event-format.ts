@@ -18,6 +18,7 @@ export function formatReceiptEvent(receipt: Receipt): string {
     `${acks} of ${required} acks (${replicas.join(', ')})`,
     ...(receipt.degraded ? ['degraded: too few replicas responded for the consistency level'] : []),
     ...(receipt.missing.length > 0 ? [`no response from ${receipt.missing.join(', ')}`] : []),
+    ...(receipt.mayDiverge === true ? ['may diverge: an unreachable replica may be taking writes'] : []),
     ...(receipt.afterLatencyWrite
       ? ['the key was last written at ONE, so it is not linearizable until written at QUORUM']
       : []),

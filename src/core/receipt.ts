@@ -66,7 +66,18 @@ export function supersededReceipt<R extends ReceiptShape>(receipt: R): R {
   };
 }
 
+/** Computes {@link Receipt.mayDiverge}. Frames do not carry the field, so it needs no wire version. */
+export function mayDiverge({ policy, missing }: ReceiptShape): boolean {
+  return missing.length > 0 && servesWithoutMajority(policy);
+}
+
 export interface Receipt extends ReceiptShape {
+  /**
+   * True if the policy is PA and a replica of the key is unreachable. That replica may be acknowledging writes that this
+   * result does not reflect and that can overwrite it, whatever `guarantee` says. False does not rule that out, because
+   * detecting a partition takes up to a second. The SDK always sets this field.
+   */
+  readonly mayDiverge?: boolean;
   /** The opaque version of the value; undefined if the key has never had one. */
   readonly version: string | undefined;
   /** The time that the request spent at the coordinator, in milliseconds. */

@@ -10,6 +10,7 @@ export function receiptLine(receipt: Receipt): string {
   if (receipt.local !== undefined) parts.push(`${receipt.local.guarantee} within ${receipt.local.datacenter}`);
   if (missing.length > 0) parts.push(`without ${missing.join(', ')}`);
   if (receipt.degraded) parts.push('degraded');
+  if (receipt.mayDiverge === true) parts.push('may diverge: an unreachable replica may be taking writes');
   if (receipt.superseded) parts.push('superseded by a newer write');
   if (receipt.afterLatencyWrite)
     parts.push('after a write at ONE: this key is linearizable again once it is written at QUORUM');

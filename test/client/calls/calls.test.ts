@@ -15,7 +15,7 @@ test('a get resolves to the value with its version and receipt', async (t) => {
   await clock.turn();
   const { value, ...rest } = await got;
   const version = formatVersion(valueReply(BYTES).version);
-  const receipt = { ...RECEIPT, serverMs: 0.25, version };
+  const receipt = { ...RECEIPT, mayDiverge: false, serverMs: 0.25, version };
   t.deepEqual(rest, { key: 'greeting', found: true, version, unchanged: false, expiresAtMs: undefined, receipt });
   t.deepEqual(new Uint8Array(value as Uint8Array), BYTES);
 });

@@ -124,7 +124,7 @@ test('CONDITION_FAILED includes the current version and a receipt', async (t) =>
   await clock.turn();
   const error = await there;
   t.is(error.currentVersion, TEXT);
-  t.deepEqual(error.receipt, { ...RECEIPT, version: TEXT, serverMs: 0.5 });
+  t.deepEqual(error.receipt, { ...RECEIPT, mayDiverge: false, version: TEXT, serverMs: 0.5 });
   t.true(error.definite);
   t.is(cluster.received.length, 1);
 });

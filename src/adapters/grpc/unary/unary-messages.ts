@@ -12,7 +12,7 @@ import {
   type Mutation,
 } from '../../../core/register/operation.js';
 import { formatOperationId, parseOperationId, type OperationIdentity } from '../../../core/register/operation-id.js';
-import type { Guarantee, ReceiptShape } from '../../../core/receipt.js';
+import { mayDiverge, type Guarantee, type ReceiptShape } from '../../../core/receipt.js';
 import { isFound, type ListReply, type MutateReply, type Request, type ValueReply } from '../../../core/request.js';
 import { formatVersion, parseVersion, type Version } from '../../../core/register/version.js';
 import { CodecError } from '../../wire/codec-error.js';
@@ -234,6 +234,7 @@ export function receiptMessage(reply: {
   const { receipt, version, serverMicros } = reply;
   return {
     ...receipt,
+    mayDiverge: mayDiverge(receipt),
     guarantee: GUARANTEE_NAMES[receipt.guarantee],
     version: version.time === 0 ? '' : formatVersion(version),
     serverMs: serverMicros / 1_000,

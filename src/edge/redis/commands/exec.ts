@@ -5,7 +5,7 @@ import { ErrorReply, NULL_ARRAY, type RespReply } from '../resp/reply.js';
 import { unlessExpired, VersionChanged, type AsyncEdit } from '../store/read-modify-write.js';
 import type { QueuedCommand, Transaction, WatchedKey } from '../transaction.js';
 import { recordReceipt, type CommandCall } from './command.js';
-import { isWeaker, REPLY_BYTES_MAX } from './multi-key.js';
+import { REPLY_BYTES_MAX, weakerReceipt } from './multi-key.js';
 
 /**
  * How long a WATCH of a key without a version is valid. It is shorter than the tombstone grace period, after which a key
@@ -103,7 +103,7 @@ export async function execInOrder(call: CommandCall, transaction: Transaction): 
       if (reply instanceof ErrorReply && /^(TRYAGAIN|OUTCOME_UNKNOWN) /.test(reply.message)) skipped ??= AFTER_FAILURE;
       if (receipt === undefined) continue;
       if (isWrite) call.session.lastWrite = receipt;
-      if (isWeaker(receipt, call.receipt)) call.receipt = receipt;
+      call.receipt = weakerReceipt(receipt, call.receipt);
     }
   }
   return replies;

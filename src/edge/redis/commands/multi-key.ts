@@ -39,12 +39,14 @@ export async function forEach<T, R extends WithReceipt>(
     if (bytes > REPLY_BYTES_MAX) throw tooMuch();
     from += some.length;
   }
-  for (const { receipt } of results) if (isWeaker(receipt, call.receipt)) call.receipt = receipt;
+  for (const { receipt } of results) call.receipt = weakerReceipt(receipt, call.receipt);
   return results;
 }
 
-export function isWeaker({ durableCopies }: Receipt, than: Receipt | undefined): boolean {
-  return than === undefined || durableCopies < than.durableCopies;
+/** Returns the receipt with fewer durable copies. It has `mayDiverge` if either receipt has. */
+export function weakerReceipt(next: Receipt, previous: Receipt = next): Receipt {
+  const [weaker, other] = next.durableCopies < previous.durableCopies ? [next, previous] : [previous, next];
+  return other.mayDiverge === true ? { ...weaker, mayDiverge: true } : weaker;
 }
 
 function partialFailure(reason: unknown, failed: number, all: number, tried: number): ErrorReply {
