@@ -25,6 +25,8 @@ export interface Cell extends Phase {
   /** Fraction of reads that were stale, or null if there were no reads. */
   readonly staleShare: number | null;
   readonly staleMaxMs: number;
+  /** Fraction of the stale reads whose receipts had `mayDiverge`. */
+  readonly warnedShare: number;
   /** Number of keys for which these clients' last acknowledged write was gone after the network healed. */
   readonly lostKeys: number;
   readonly writtenKeys: number;
@@ -57,6 +59,7 @@ export function evaluateCell(
     const answered = own.filter(isAnswered);
     const latency = latencyOf(own);
     const { reads, staleReads, staleMaxMs } = stalenessOf(own, ages);
+    const warned = own.filter(({ receipt }) => receipt?.mayDiverge === true);
     return {
       ...phase,
       side,
@@ -67,6 +70,7 @@ export function evaluateCell(
       reads,
       staleShare: reads === 0 ? null : staleReads / reads,
       staleMaxMs,
+      warnedShare: staleReads === 0 ? 0 : stalenessOf(warned, ages).staleReads / staleReads,
       ...lostOf(operations, side, isListed),
       claimed: claimsOf(answered),
       verdict: result.verdict,

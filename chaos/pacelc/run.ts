@@ -7,10 +7,12 @@ import { FulcrumError } from '../../src/core/errors.js';
 import { POLICIES, isPolicy } from '../../src/core/policy.js';
 import { isEngine, policiesOn } from '../run/engines.js';
 import { CONDITION_TITLES } from './cells.js';
+import { chartOf } from './chart.js';
 import { exitCodeOf } from './exit-code.js';
+import { withMatrix } from './markdown.js';
 import { measureMatrix, type Matrix } from './matrix.js';
 import { matrixPage } from './page.js';
-import { HEAD, machineText, policyText, rowOf, summaryOf, withMatrix } from './tables.js';
+import { HEAD, machineText, policyText, rowOf, summaryOf } from './tables.js';
 
 const HELP = `Measures latency, availability, staleness and lost updates for every policy and consistency level: on a healthy
 network, with 20 ms between nodes, and on both sides of a partition. Checks the guarantee in every receipt.
@@ -23,8 +25,8 @@ network, with 20 ms between nodes, and on both sides of a partition. Checks the 
   --burst     extra, untimed operations to check in each linearizable measurement (default: 14000)
   --policy    measure only this policy; repeatable
   --engine    cassandra: also measure Cassandra, under the policies that both stores support
-  --out       directory for pacelc.html, .md and .json (pacelc-cassandra.* with --engine cassandra)
-  --docs      also update docs/pacelc.md and the JSON file next to it
+  --out       directory for pacelc.html, .md, .svg and .json (pacelc-cassandra.* with --engine cassandra)
+  --docs      also update docs/pacelc.md and its chart and JSON file
   --json      print JSON instead of a table
 
 Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 usage error, 3 undecided.`;
@@ -77,8 +79,10 @@ async function write(matrix: Matrix): Promise<void> {
   await writeFile(join(values.out, `${name}.html`), matrixPage(matrix, command));
   await writeFile(join(values.out, `${name}.md`), withMatrix('', matrix, command).trimStart());
   const json = `${JSON.stringify(matrix, rounded, 1)}\n`;
-  for (const folder of [values.out, ...(values.docs ? ['docs'] : [])])
+  for (const folder of [values.out, ...(values.docs ? ['docs'] : [])]) {
     await writeFile(join(folder, `${name}.json`), json);
+    if (engine === undefined) await writeFile(join(folder, `${name}.svg`), chartOf(matrix.cells));
+  }
   if (!values.docs) return;
   const page = join('docs', 'pacelc.md');
   await writeFile(page, withMatrix(await readFile(page, 'utf8'), matrix, command));

@@ -2,6 +2,7 @@ import test from 'ava';
 import { check } from '../../../chaos/check.js';
 import type { HistoryEvent, HistoryKind } from '../../../chaos/history.js';
 import { phasesOf } from '../../../chaos/pacelc/cells.js';
+import { chartOf } from '../../../chaos/pacelc/chart.js';
 import { evaluateCell, type Cell } from '../../../chaos/pacelc/evaluate-cell.js';
 import { claimText, heldText, rowOf } from '../../../chaos/pacelc/tables.js';
 import { LEVELS } from '../../../src/core/level.js';
@@ -15,6 +16,7 @@ interface Told {
   readonly kind?: HistoryKind;
   readonly value: string | null;
   readonly guarantee?: Guarantee;
+  readonly mayDiverge?: boolean;
   readonly fails?: boolean;
   readonly final?: boolean;
 }
@@ -26,6 +28,7 @@ function told({
   kind = 'put',
   value,
   guarantee = 'eventual',
+  mayDiverge = false,
   fails = false,
   final = false,
 }: Told): HistoryEvent[] {
@@ -35,7 +38,7 @@ function told({
     { type: 'invoke', time: from, ...head, ...(kind === 'put' ? { value } : {}), ...(final ? { final } : {}) },
     fails
       ? { type: 'fail', time: to, ...head, code: 'UNAVAILABLE' }
-      : { type: 'ok', time: to, ...head, ...shown, receipt: { guarantee } },
+      : { type: 'ok', time: to, ...head, ...shown, receipt: { guarantee, mayDiverge } },
   ];
 }
 
@@ -143,4 +146,36 @@ test('the PACELC table shows "nothing to check" rather than a pass if no call su
   // The verdict covers both sides of a partition, so it can be decided by the other side's calls.
   t.is(heldText({ ...cell!, verdict: 'valid' }), 'nothing to check');
   t.is(heldText({ ...cell!, verdict: 'invalid' }), 'NO');
+});
+
+test('the "held" column does not say yes if linearizable reads missed writes of the other side', (t) => {
+  const read = { by: 'n2.1', kind: 'get', value: 'a', guarantee: 'linearizable' } as const;
+  const [majority, minority] = cells(
+    'partition',
+    { by: 'n2.1', from: 0, to: 10, value: 'a', guarantee: 'linearizable' },
+    { by: 'n1.1', from: 20, to: 30, value: 'b' },
+    { ...read, from: 40, to: 41 },
+    { ...read, from: 50, to: 51, mayDiverge: true },
+    last('a'),
+  );
+  t.is(majority?.verdict, 'valid');
+  t.is(heldText(majority!), 'this side only');
+  t.true(rowOf(majority!).includes('100 %, 50 % warned'));
+  t.is(heldText({ ...majority!, staleShare: 0 }), 'yes');
+  t.is(heldText(minority!), 'yes; was not linearizable');
+});
+
+test('the PACELC chart draws bars in proportion, and distinguishes refused reads from fresh ones', (t) => {
+  const healthy = { ...cells('healthy')[0]!, p50Ms: 10, staleShare: 0 };
+  const chart = chartOf([
+    healthy,
+    { ...healthy, condition: 'slow', p50Ms: 40, staleShare: 0.0001 },
+    { ...healthy, condition: 'partition', side: 'majority', availability: 1, staleShare: 0.5 },
+    { ...healthy, condition: 'partition', side: 'minority', availability: 0, staleShare: null },
+  ]);
+  const bars = [...chart.matchAll(/width="(\d+)" height="11".*\n<text[^>]*>(.*)<\/text>/g)];
+  t.deepEqual(
+    bars.map(([, width, label]) => `${width}: ${label}`),
+    ['30: 10 ms', '120: 40 ms', '1: 0 %', '1: &lt;0.1 %', '120: 100 %', '1: 0 %', '60: 50 %', '1: refused'],
+  );
 });

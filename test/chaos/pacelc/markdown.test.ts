@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Matrix } from '../../../chaos/pacelc/matrix.js';
-import { withMatrix } from '../../../chaos/pacelc/tables.js';
+import { withMatrix } from '../../../chaos/pacelc/markdown.js';
 
 const OWN: Matrix = {
   engines: ['fulcrum'],
