@@ -52,7 +52,7 @@ export function refuseOtherZones({ nodes }: Topology, wanted: readonly string[])
   const assignments = nodes.map(({ id }, index) => `${id}=${zoneAt(wanted, index)}`).join(' ');
   throw invalidArgument(
     `The data belongs to a cluster ${has}; you asked for zones ${wanted.join(', ')}. Start it with its current ` +
-      `settings, or choose another folder for a new cluster. To change a running cluster: npx fulcrum zones ${assignments}`,
+      `settings, or choose another folder for a new cluster (--folder). To change a running cluster: npx fulcrum zones ${assignments}`,
   );
 }
 

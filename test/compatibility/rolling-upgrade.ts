@@ -92,12 +92,14 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   }
 }
 
+const RELEASE_COMMITS: Readonly<Record<string, string>> = { '0.1.0': 'fd80d53', '0.2.0': 'c7384bfd' };
+
 const { from, operations, json } = new Command('npm run test:upgrade --')
   .description(
     'Upgrade three nodes of an earlier release one at a time, then roll them back, while the old and the new SDK ' +
       'write, read, scan, watch and lock. Exits with 1 if any call fails or returns a wrong result.',
   )
-  .option('--from <release>', 'a commit to build from git history, or a built folder', 'fd80d53')
+  .option('--from <release>', 'a version or commit to build from git history, or a built folder', '0.1.0')
   .option('--operations <number>', 'minimum operations of each kind after each restart', wholeNumber(1, 100), 3)
   .option('--json', 'print the result as JSON', false)
   .addHelpText('after', '\nExample:\n  $ npm run test:upgrade -- --from ../fulcrum-0.1.0 --json')
@@ -112,7 +114,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 }
 try {
   progress(existsSync(from) ? `using ${from}` : `installing and building ${from}`);
-  const old = existsSync(from) ? new Release(from) : await buildRelease(from, scratch);
+  const old = existsSync(from) ? new Release(from) : await buildRelease(RELEASE_COMMITS[from] ?? from, scratch);
   const counts = await upgradeAndRollBack(old, join(scratch, 'data'), operations);
   await checkOldReleaseWithZones(old, progress);
   const lines = Object.entries(counts).map(([name, count]) => `${String(count).padStart(8)} ${name}`);

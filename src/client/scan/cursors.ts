@@ -20,7 +20,7 @@ export class Cursors {
     secret: string | undefined,
   ) {
     this.#secret = macKey('cursor', cluster, secret);
-    // Also accept cursors from release ecadb32, whose signing key omitted the cluster name. That is safe: they still
+    // Also accept cursors from before release 0.1.0, whose signing key omitted the cluster name. That is safe: they still
     // prove knowledge of the secret, and hold only a key, which means the same in every cluster.
     this.#acceptedSecrets =
       secret === undefined ? [this.#secret] : [this.#secret, `fulcrum cursor by secret ${secret}`];
