@@ -6,6 +6,7 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
+import { BUNDLE_ALIASES } from './bundle-aliases.mjs';
 import { writeLicenses } from './licenses.mjs';
 import { root } from './root.mjs';
 
@@ -53,6 +54,7 @@ async function bundle(entry, name, options, rewrite = (source) => source) {
     entryPoints: [`src/bin/${entry}.ts`],
     outfile: join(folder, `${name}.cjs`),
     bundle: true,
+    alias: BUNDLE_ALIASES,
     platform: 'node',
     format: 'cjs',
     target: 'node20.19',

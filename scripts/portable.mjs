@@ -7,6 +7,7 @@ import { isBuiltin } from 'node:module';
 import { dirname, join, relative, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, transform } from 'esbuild';
+import { BUNDLE_ALIASES } from './bundle-aliases.mjs';
 import { writeLicenses } from './licenses.mjs';
 import { root } from './root.mjs';
 
@@ -58,6 +59,7 @@ function bundle(entries, folder) {
     outdir: folder,
     outExtension: { '.js': '.mjs' },
     bundle: true,
+    alias: BUNDLE_ALIASES,
     splitting: true,
     format: 'esm',
     // Optional native code, an optional peer, a loader that only gRPC servers use, and a dependency of the chaos harness.

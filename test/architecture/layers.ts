@@ -27,6 +27,8 @@ const wire = [
   'prom-client',
   'pino',
   'node-forge',
+  'jsonc-parser',
+  'tar-stream',
   'cassandra-driver',
 ];
 const terminal = ['commander', 'cli-progress', 'cli-table3'];

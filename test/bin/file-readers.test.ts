@@ -11,8 +11,8 @@ import { findScenario } from '../../chaos/scenario/load.js';
 import { parseScenario } from '../../chaos/scenario/parse.js';
 import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { readHistoryFile } from '../../src/bin/history-file.js';
-import { readJson } from '../../src/core/cluster-file/json-document.js';
-import { parseClusterFile } from '../../src/core/cluster-file/topology.js';
+import { readJson } from '../../src/adapters/cluster-file/json-document.js';
+import { parseClusterFile } from '../../src/adapters/cluster-file/cluster-json.js';
 import { FulcrumError } from '../../src/core/errors.js';
 import { fc } from '../property-testing.js';
 

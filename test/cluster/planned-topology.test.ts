@@ -2,7 +2,7 @@ import test from 'ava';
 import { isLocal, plannedTopology, localTopology } from '../../cluster/planned-topology.js';
 import { refuseOwnProxies } from '../../cluster/proxy-ports.js';
 import { withSettingsOf } from '../../src/bin/cluster/join-cluster-file.js';
-import { formatTopology, parseClusterFile } from '../../src/core/cluster-file/topology.js';
+import { formatTopology, parseClusterFile } from '../../src/adapters/cluster-file/cluster-json.js';
 
 const noPorts = { grpc: [], http: [] };
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { startCluster, type LocalCluster } from '../../cluster/index.js';
-import { formatTopology, parseClusterFile } from '../../src/core/cluster-file/topology.js';
+import { formatTopology, parseClusterFile } from '../../src/adapters/cluster-file/cluster-json.js';
 import { CURRENT } from './release.js';
 
 const REFUSED = { code: 'INVALID_ARGUMENT' };

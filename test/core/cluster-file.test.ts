@@ -2,8 +2,9 @@ import { readFileSync } from 'node:fs';
 import Ajv from 'ajv';
 import test from 'ava';
 import { CLUSTER_SCHEMA } from '../../src/core/cluster-file/schema.js';
-import { readJson } from '../../src/core/cluster-file/json-document.js';
-import { parseTopology, parseClusterFile } from '../../src/core/cluster-file/topology.js';
+import { readJson } from '../../src/adapters/cluster-file/json-document.js';
+import { parseTopology } from '../../src/core/cluster-file/topology.js';
+import { parseClusterFile } from '../../src/adapters/cluster-file/cluster-json.js';
 import { FulcrumError } from '../../src/core/errors.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');

@@ -1,102 +1,96 @@
 /** Streams a backup as a POSIX ustar archive. `tar x` and `tar c` convert between the archive and a backup folder. */
 import { basename } from 'node:path';
+import { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
+import { extract, pack, type Pack } from 'tar-stream';
+import { messageOf } from '../../core/errors.js';
 import { CodecError } from '../wire/codec-error.js';
 import type { BackupFile } from './part-files.js';
 
 const BLOCK_BYTES = 512;
-/** Offset and length of the tar header fields. */
-const NAME = [0, 100] as const;
-const SIZE = [124, 12] as const;
-const CHECKSUM = [148, 8] as const;
-const KIND_AT = 156;
-const FILE = '0';
+const TRUNCATED = 'The backup is truncated: the tar file ends too early';
+const DAMAGED = 'The input is not a tar file, or is damaged';
 
 export async function* toTar(files: AsyncIterable<BackupFile>): AsyncGenerator<Uint8Array, void, undefined> {
+  const archive = pack();
+  addFiles(archive, files).catch((error: unknown) => archive.destroy(error as Error));
+  yield* archive as AsyncIterable<Uint8Array>;
+}
+
+async function addFiles(archive: Pack, files: AsyncIterable<BackupFile>): Promise<void> {
   for await (const { name, bytes } of files) {
-    yield headerOf(name, bytes.length);
-    yield bytes;
-    yield new Uint8Array(paddingOf(bytes.length));
+    await new Promise<void>((resolve, reject) => {
+      archive.entry({ name, mode: 0o600 }, bytes, (error) => (error ? reject(error) : resolve())).on('error', reject);
+    });
   }
-  yield new Uint8Array(2 * BLOCK_BYTES);
+  archive.finalize();
 }
 
 /** Throws {@link CodecError} if the stream is not a tar archive or is truncated. */
 export async function* fromTar(stream: AsyncIterable<Uint8Array>): AsyncGenerator<BackupFile, void, undefined> {
-  const input = new Input(stream);
-  for (;;) {
-    const header = await input.take(BLOCK_BYTES);
-    if (header.every((byte) => byte === 0)) break;
-    if (numberAt(header, CHECKSUM) !== checksumOf(header))
-      throw new CodecError('The input is not a tar file, or is damaged');
-    const size = numberAt(header, SIZE);
-    const bytes = await input.take(size);
-    await input.take(paddingOf(size));
-    const kind = String.fromCharCode(header[KIND_AT]!);
-    if (kind === FILE) yield { name: basename(textAt(header, NAME)), bytes };
+  const input = Readable.from(stream, { objectMode: false });
+  try {
+    yield* extractFiles(input);
+    // Consume trailing padding so that the writing process does not fail with a broken pipe.
+    await finished(input.unpipe().removeAllListeners('data').resume());
+  } finally {
+    input.destroy();
   }
-  // Consume trailing padding so that the writing process does not fail with a broken pipe.
-  await input.drain();
 }
 
-function headerOf(name: string, size: number): Uint8Array {
-  const header = Buffer.alloc(BLOCK_BYTES);
-  const octal = (value: number, length: number): string => `${value.toString(8).padStart(length - 1, '0')}\0`;
-  header.write(name, NAME[0]);
-  header.write(`${octal(0o600, 8)}${octal(0, 8)}${octal(0, 8)}`, 100);
-  header.write(octal(size, SIZE[1]), SIZE[0]);
-  header.write(octal(Math.floor(Date.now() / 1_000), 12), 136);
-  header.write(FILE, KIND_AT);
-  header.write('ustar\x0000', 257);
-  header.write(octal(checksumOf(header), CHECKSUM[1]), CHECKSUM[0]);
-  return header;
-}
-
-/** Sums the header bytes, counting the checksum field as spaces. */
-function checksumOf(header: Uint8Array): number {
-  const [from, length] = CHECKSUM;
-  const isOwn = (at: number): boolean => at >= from && at < from + length;
-  return header.reduce((sum, byte, at) => sum + (isOwn(at) ? 0x20 : byte), 0);
-}
-
-function textAt(header: Uint8Array, [from, length]: readonly [number, number]): string {
-  return Buffer.from(header.subarray(from, from + length))
-    .toString('utf8')
-    .split('\0', 1)[0]!;
-}
-
-function numberAt(header: Uint8Array, field: readonly [number, number]): number {
-  const text = textAt(header, field).trim();
-  return /^[0-7]+$/.test(text) ? parseInt(text, 8) : NaN;
-}
-
-function paddingOf(size: number): number {
-  return (BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES;
-}
-
-/** Reads an exact number of bytes at a time from a stream. */
-class Input {
-  readonly #stream: AsyncIterator<Uint8Array>;
-  #chunks: Uint8Array[] = [];
-  #length = 0;
-
-  constructor(stream: AsyncIterable<Uint8Array>) {
-    this.#stream = stream[Symbol.asyncIterator]();
-  }
-
-  async take(length: number): Promise<Uint8Array> {
-    while (this.#length < length) {
-      const next = await this.#stream.next();
-      if (next.done === true) throw new CodecError('The backup is truncated: the tar file ends too early');
-      this.#chunks.push(next.value);
-      this.#length += next.value.length;
+async function* extractFiles(input: Readable): AsyncGenerator<BackupFile, void, undefined> {
+  // The option admits V7 archives. It is missing from the package's types.
+  const archive = extract({ allowUnknownFormat: true } as Parameters<typeof extract>[0]);
+  const end = new EndMarker();
+  input.on('data', (bytes: Uint8Array) => end.add(bytes));
+  input.on('error', (error) => archive.destroy(error));
+  input.pipe(archive as unknown as NodeJS.WritableStream);
+  try {
+    for await (const entry of archive) {
+      if (end.isFound) return;
+      const { name, size, type } = entry.header;
+      end.expectAt(entry.offset + BLOCK_BYTES * (1 + Math.ceil(size / BLOCK_BYTES)));
+      // tar-stream never ends the content of a directory that declares a size.
+      if (type === 'directory') continue;
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of entry) chunks.push(chunk as Uint8Array);
+      if (type === 'file') yield { name: basename(name), bytes: Buffer.concat(chunks) };
     }
-    const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
-    this.#chunks = [all.subarray(length)];
-    this.#length -= length;
-    return all.subarray(0, length);
+  } catch (error) {
+    if (input.errored !== null) throw input.errored;
+    // The errors of tar-stream have no codes.
+    if (!end.isFound && messageOf(error) !== 'Unexpected end of data') throw new CodecError(DAMAGED);
+  }
+  if (!end.isFound) throw new CodecError(TRUNCATED);
+}
+
+/**
+ * Finds the zero block that ends an archive. tar-stream skips that block, so it would accept an archive that is
+ * truncated between two files, and reject a complete one that other output follows.
+ */
+class EndMarker {
+  #chunks: { readonly offset: number; readonly bytes: Uint8Array }[] = [];
+  #received = 0;
+  #expectedAt = 0;
+
+  add(bytes: Uint8Array): void {
+    // Only padding follows the marker. Skipping it bounds the memory for an archive on a zero-filled device.
+    if (this.#received >= this.#expectedAt + BLOCK_BYTES && this.isFound) return;
+    this.#chunks.push({ offset: this.#received, bytes });
+    this.#received += bytes.length;
   }
 
-  async drain(): Promise<void> {
-    while ((await this.#stream.next()).done !== true);
+  /** Sets the offset at which the latest entry ends, and releases the input before it. */
+  expectAt(position: number): void {
+    this.#expectedAt = position;
+    this.#chunks = this.#chunks.filter(({ offset, bytes }) => offset + bytes.length > position);
+  }
+
+  get isFound(): boolean {
+    const slices = this.#chunks.map(({ offset, bytes }) => {
+      const start = this.#expectedAt - offset;
+      return bytes.subarray(Math.max(0, start), Math.max(0, start + BLOCK_BYTES));
+    });
+    return Buffer.concat(slices).equals(Buffer.alloc(BLOCK_BYTES));
   }
 }

@@ -2,12 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { mkdir, realpath } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import {
-  formatTopology,
-  parseClusterFile,
-  type NodeTopology,
-  type Topology,
-} from '../../core/cluster-file/topology.js';
+import type { NodeTopology, Topology } from '../../core/cluster-file/topology.js';
+import { formatTopology, parseClusterFile } from './cluster-json.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import { writeFileAtomic } from '../disk/private-files.js';
 import { decodeText, readText } from '../disk/text-files.js';

@@ -5,10 +5,8 @@ import { FulcrumError, invalidArgument } from '../errors.js';
 import type { LayoutChange, MemberAddress } from '../members/rebalance-plan.js';
 import { POLICY_DEFAULT, type Policy } from '../policy.js';
 import { parseAddress } from './address.js';
-import { JsonProblem, readJson, type JsonDocument } from './json-document.js';
 import { CLUSTER_SCHEMA } from './schema.js';
 import { nameOf, problemsIn, type Problem } from './schema-validator.js';
-import { withoutUnknownFields, withUnknownFields } from './unknown-fields.js';
 import type { Zones } from '../placement/zones.js';
 
 export interface NodeTopology {
@@ -104,32 +102,6 @@ type RawTopology = Omit<Topology, 'policy' | 'replicas' | 'nodes'> &
     readonly nodes: readonly (Omit<NodeTopology, 'folder'> & Partial<Pick<NodeTopology, 'folder'>>)[];
   };
 
-/**
- * Parses the text of the cluster file named `source`. Unknown fields are reported to `warn` and left out. Throws
- * INVALID_ARGUMENT listing every line to fix.
- */
-export function parseClusterFile(text: string, source: string, warn?: (warning: string) => void): Topology {
-  const document = documentIn(text, source);
-  const problems = topologyProblems(document.value);
-  const lines = problems.map(({ path, text: problem }) => `line ${document.lineOf(path)}: ${problem}`);
-  if (problems.some(isFatal)) throw refusal(source, lines);
-  for (const line of lines.slice(0, PROBLEMS_MAX)) warn?.(`${source}, ${line}. The field is ignored.`);
-  if (lines.length > PROBLEMS_MAX) warn?.(`${source} has ${lines.length - PROBLEMS_MAX} more unknown fields.`);
-  return applyDefaults(withoutUnknownFields(document.value, CLUSTER_SCHEMA) as RawTopology);
-}
-
-/** Returns the text of a cluster file, keeping the unknown fields of the text that it replaces. */
-export function formatTopology(topology: Topology, previousText = '{}'): string {
-  let previous: unknown;
-  try {
-    previous = readJson(previousText).value;
-  } catch (error) {
-    // A file that is not JSON has no fields to keep.
-    if (!(error instanceof JsonProblem)) throw error;
-  }
-  return `${JSON.stringify(withUnknownFields(topology, previous, CLUSTER_SCHEMA), null, 2)}\n`;
-}
-
 /** Validates a topology object and applies defaults. Throws INVALID_ARGUMENT listing the problems. */
 export function parseTopology(document: unknown): Topology {
   const problems = topologyProblems(document);
@@ -139,31 +111,12 @@ export function parseTopology(document: unknown): Topology {
   );
 }
 
-function documentIn(text: string, source: string): JsonDocument {
-  try {
-    return readJson(text);
-  } catch (error) {
-    if (!(error instanceof JsonProblem)) throw error;
-    throw refusal(source, [`line ${error.line}: ${error.message}`], error);
-  }
-}
-
-/** The maximum number of problems listed in one error. */
-const PROBLEMS_MAX = 10;
-
-function refusal(source: string, lines: readonly string[], cause?: unknown): FulcrumError {
-  const more = lines.length > PROBLEMS_MAX ? [`and ${lines.length - PROBLEMS_MAX} more`] : [];
-  const list = [...lines.slice(0, PROBLEMS_MAX), ...more].map((line) => `\n  ${line}`).join('');
-  const advice = '"npx fulcrum init HOST HOST HOST" writes such a file, and docs/cluster-file.md describes it.';
-  return invalidArgument(`${source} is not a usable cluster file:${list}\n${advice}`, cause);
-}
-
-function topologyProblems(document: unknown): readonly Problem[] {
+export function topologyProblems(document: unknown): readonly Problem[] {
   const problems = [...problemsIn(document, CLUSTER_SCHEMA)];
   return problems.some(isFatal) ? problems : [...problems, ...contradictionsIn(document as RawTopology)];
 }
 
-function isFatal(problem: Problem): boolean {
+export function isFatal(problem: Problem): boolean {
   return problem.isUnknownField !== true;
 }
 
