@@ -20,7 +20,7 @@ import { NO_VERSION } from '../../core/register/version.js';
 import { IdempotencyRegister, isConflict } from './idempotency-register.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
-import { serverMicros, type CoordinatorContext, type Ticking } from './coordinator-context.js';
+import { serverMicros, unreachableOf, type CoordinatorContext, type Ticking } from './coordinator-context.js';
 
 /** How long after an operation's time its attempt is presumed to be in flight. */
 const IN_FLIGHT_MS = 1_000;
@@ -273,6 +273,7 @@ export class IdempotentWrite implements Ticking {
 
   #recorded({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
     const { homes, startedMs } = this.#pending;
+    this.#pending.unreachable = unreachableOf(this.#context, homes);
     const receipt = this.#pending.receipt(this.#context.shapes, {
       guarantee,
       answered: 0,
