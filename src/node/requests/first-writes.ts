@@ -1,4 +1,5 @@
 /** Selects the writes to new keys that skip the prepare round (docs/protocol.md rule 27). */
+import { PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency-record.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { MutateRequest } from '../../core/request.js';
@@ -21,15 +22,23 @@ export class FirstWrites {
   ) {}
 
   take(pending: PendingRequest<MutateRequest>): boolean {
-    return this.load.requests >= this.loadMin && this.#isEligible(pending) && this.#batches.take(pending);
+    return this.#isWorthwhile(pending) && this.#isEligible(pending) && this.#batches.take(pending);
+  }
+
+  #isWorthwhile({ key, homes }: PendingRequest<MutateRequest>): boolean {
+    const { self, links, prepareQuorums } = this.context();
+    if (this.load.requests >= this.loadMin && prepareQuorums.of(homes) !== homes) return true;
+    // Updates with opIds run one at a time per key, so each round trip between zones lowers their rate.
+    const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_SPREAD_AFTER_MS;
+    return isIdempotencyRecordKey(key) && homes.every((id) => id === self.node || isFar(id));
   }
 
   #isEligible({ key, homes, level, unreachable, request }: PendingRequest<MutateRequest>): boolean {
-    const { self, links, ring, prepareQuorums } = this.context();
+    const { self, links, ring } = this.context();
     if (homes.length !== 3 || unreachable !== 0 || level === 'ALL' || request.operation.form === 'latency')
       return false;
     const shouldOwn = isReserved(key) ? isIdempotencyRecordKey(key) : homes[0] === self.node;
-    if (!shouldOwn || prepareQuorums.of(homes) === homes || !ring.isAt(key, homes)) return false;
+    if (!shouldOwn || !ring.isAt(key, homes)) return false;
     return homes.every((id) => id === self.node || links.supports(id, 'firstWrites'));
   }
 }
