@@ -53,6 +53,8 @@ export class Proposer {
   #rounds = 0;
   #isBlocked = false;
   #isBackdated = false;
+  /** A bitmask of the replicas whose state superseded a backdated round. Later rounds must include it (rule 24d). */
+  #newer = 0;
   #failure: ProposerFailure | undefined;
 
   constructor(options: ProposerOptions) {
@@ -219,11 +221,11 @@ export class Proposer {
     const promises = this.#promises.filter((promise) => promise !== undefined);
     const { replicas, mustHear, seed } = this.#options;
     const needed = this.#options.promises ?? majority(replicas.length);
-    const unheard = mustHear === undefined ? -1 : replicas.indexOf(mustHear);
-    const isHeard = unheard < 0 || this.#promises[unheard] !== undefined;
-    if (promises.length < needed || !isHeard) {
-      const isLost =
-        replicas.length - countBits(this.#refused) < needed || (!isHeard && (this.#refused & (2 ** unheard)) !== 0);
+    const required =
+      this.#newer | (mustHear !== undefined && replicas.includes(mustHear) ? 2 ** replicas.indexOf(mustHear) : 0);
+    const missing = required & ~this.#promisedMask;
+    if (promises.length < needed || missing !== 0) {
+      const isLost = replicas.length - countBits(this.#refused) < needed || (this.#refused & missing) !== 0;
       return isLost ? this.#onRoundLost() : undefined;
     }
     const { accepted, base } = adopt(promises, seed);
@@ -236,9 +238,13 @@ export class Proposer {
     const supersedes = this.#outcomes.some((outcome) => outcome.kind === 'applied' && outcome.superseded === true);
     if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll) return this.#propose(this.#ballot);
     // Skip the accept round: the state is unchanged and a majority already holds it (rule 7d).
-    this.#accepted = this.#promises.reduce((mask, promise, index) => (promise ? mask | (2 ** index) : mask), 0);
+    this.#accepted = this.#promisedMask;
     this.#ballot = accepted;
     return this.#finish();
+  }
+
+  get #promisedMask(): number {
+    return this.#promises.reduce((mask, promise, index) => (promise ? mask | (2 ** index) : mask), 0);
   }
 
   #afterAccept(): Step | undefined {
@@ -252,10 +258,12 @@ export class Proposer {
 
   /** Waits for the remaining replicas at level ALL, except unreachable or clock-skewed ones (rule 10). */
   #waitForTheRest(): Step | undefined {
-    const acknowledged = this.#accepted | this.#superseded;
+    const newer = this.#isBackdated ? this.#superseded : 0;
+    this.#newer |= newer;
+    const acknowledged = this.acknowledgedMask & ~newer;
     const absent = this.#unreachable | this.#seen.skewed;
     if ((acknowledged | absent) === this.#everyone) return this.#finish();
-    const blocked = this.#refused & ~acknowledged & ~absent;
+    const blocked = (this.#refused | newer) & ~acknowledged & ~absent;
     if (blocked === 0) return undefined;
     // A replica rejected the accept. A round with no operations only serves to copy the current value to every replica,
     // so retry with a higher ballot.

@@ -20,6 +20,7 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a discarded owner write confirmed by another chain': 'other chain',
   'a failed takeover reported as definite': 'failed takeover',
   'an unrelated newer state counted as a vote for a read repair': 'repair of a discarded write',
+  'write order: a newer state left out of a round at ALL': 'backdated at ALL',
   'write order: an owner write under an old ballot': 'D31',
   'write order: an old value under a current ballot': 'D32',
   'write order: a new value under a backdated ballot': 'unexpected write',

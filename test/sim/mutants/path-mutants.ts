@@ -25,6 +25,12 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     by: 'false',
   },
   {
+    name: 'write order: a newer state left out of a round at ALL',
+    file: 'core/register/proposer',
+    find: 'this.#isBackdated ? this.#superseded : 0',
+    by: '0',
+  },
+  {
     name: 'an increment replayed with the latest result',
     file: 'core/register/mutation',
     find: 'recordedCounter(draft.window, entry)',

@@ -35,6 +35,19 @@ export const WRITE_ORDER_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'backdated at ALL',
+    title: 'a failed condition at ALL brings a newer write from one replica to the others',
+    text: `
+      policy PA/EL
+      z: put x 0 at ALL via n1              => ok quorum
+      cut accept:n3>n1 accept:n3>n2 repair:n3>n1 repair:n3>n2 repair:n1>n3 repair:n2>n3
+      a: put x 1 at ONE via n3              => ok eventual
+      disks                                 => n1 0, n2 0, n3 1
+      b: put x 2 if absent at ALL via n1    => CONDITION_FAILED
+      disks                                 => n1 1, n2 1, n3 1, one ballot
+    `,
+  },
+  {
     name: 'expiry in a partition',
     title: 'the expiry of an old value does not delete a write on the minority side',
     text: `
