@@ -36,8 +36,8 @@ export interface Matrix {
   readonly cells: readonly Cell[];
 }
 
-/** Warm-up time per cluster, used only when comparing stores. */
-const WARM_UP_SECONDS = 20;
+/** Warm-up time per cluster. A comparison of stores uses the longer one, which the JVM needs. */
+const WARM_UP_SECONDS = { alone: 4, compared: 20 };
 
 export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
   const { engines, policies, seconds, toxiproxy } = options;
@@ -52,7 +52,8 @@ export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
     proxies = cluster.toxiproxy.kind;
     try {
       const clients = await pinnedClients(cluster);
-      if (engines.length > 1) await warmUp({ clients, seconds: WARM_UP_SECONDS, seed: options.seed });
+      const warmUpSeconds = engines.length > 1 ? WARM_UP_SECONDS.compared : WARM_UP_SECONDS.alone;
+      await warmUp({ clients, seconds: warmUpSeconds, seed: options.seed });
       for (const [index, phase] of phases.entries()) {
         options.onPhase?.(phase, results.length, total, undefined);
         // Every store gets the same seed, and therefore the same workload.
