@@ -2,7 +2,7 @@
 import { sameVersion } from '../../core/register/version.js';
 import type { GetRequest, MutateReply } from '../../core/request.js';
 import { valueReply } from '../../core/value-reply.js';
-import { serverMicros, type CoordinatorContext } from './coordinator-context.js';
+import { serverMicros, unreachableOf, type CoordinatorContext } from './coordinator-context.js';
 import type { PendingRequest } from './pending-request.js';
 
 export interface CommittedWrite {
@@ -12,16 +12,18 @@ export interface CommittedWrite {
 
 /** Returns false unless the write took effect while the read was waiting, and this node still has its value. */
 export function readFromWrite(
-  { replica, shapes, clock, links }: CoordinatorContext,
+  context: CoordinatorContext,
   read: PendingRequest<GetRequest>,
   { startedMs, reply }: CommittedWrite,
 ): boolean {
+  const { replica, shapes, clock, links } = context;
   const { level, guarantee, replayed, degraded, replicas, durableCopies } = reply.receipt;
   if (startedMs <= read.startedMs || replayed || degraded) return false;
   if (level !== read.level || guarantee !== 'linearizable') return false;
   const state = replica.cachedNewest(read.key)?.state;
   if (state == null || !sameVersion(state.version, reply.version) || state.isExpired(links.now())) return false;
   const answered = read.homes.reduce((mask, id, index) => (replicas.includes(id) ? mask + 2 ** index : mask), 0);
+  read.unreachable = unreachableOf(context, read.homes);
   const receipt = read.receipt(shapes, { guarantee, answered, durableCopies, rounds: 1 });
   const record = { accepted: reply.accepted, state, expired: false };
   read.answer(valueReply(read.request, record, receipt, serverMicros(clock, read.startedMs)));

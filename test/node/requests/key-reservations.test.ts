@@ -28,3 +28,15 @@ for (const isEarly of [true, false]) {
     t.is(read.receipt.guarantee, plain.receipt.guarantee);
   });
 }
+
+test("a read that is answered from the holder's write lists the unreachable replicas", (t) => {
+  const cluster = new TestCluster({ policy: 'PA/EC' });
+  const key = cluster.key('n1');
+  const { version } = cluster.written('n1', key, 'old');
+  cluster.network.isolate('n3');
+  cluster.value(cluster.get('n1', key, { reservation: { client: 'a', action: 'acquire' } }));
+  const read = cluster.get('n1', key, { reservation: { client: 'b', action: 'acquire' } });
+  cluster.timeline.advance(50);
+  cluster.put('n1', key, 'new', { expect: version, reservation: { client: 'a', action: 'release' } });
+  t.deepEqual(cluster.value(read).receipt.missing, ['n3']);
+});
