@@ -54,6 +54,9 @@ async function runStep(name, step) {
 /** Runs the selected test files and returns the number of failures. */
 async function runTests() {
   const selected = selectFiles();
+  const { quick } = splitIntoSuites(testFiles());
+  // Extra CA certificates triple the startup time of every Node process, and quick tests connect only to loopback.
+  if (selected.every((file) => quick.includes(file))) delete process.env.NODE_EXTRA_CA_CERTS;
   // --match needs a single run, because AVA fails a run in which no title matches.
   const heavy = matchesTitles ? [] : selected.filter(isHeavy);
   const runs = [

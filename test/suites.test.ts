@@ -22,7 +22,7 @@ test('the quick suite contains no heavy test', (t) => {
 });
 
 test('a suite entry that matches no test file is an error', (t) => {
-  for (const entry of ['test/bench', 'test/sim/seeds.test.ts']) {
+  for (const entry of ['test/bench', 'test/sim/scenarios.test.ts']) {
     const remaining = files.filter((file) => !file.startsWith(entry));
     t.throws(() => splitIntoSuites(remaining), { message: (text) => text.includes(entry) });
   }
