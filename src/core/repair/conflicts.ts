@@ -74,12 +74,16 @@ function classifyLwwOverwrite(
   written: WindowEntry | undefined,
   { base, isLive }: Evidence,
 ): ConflictVerdict {
-  // Use the losing write's creation time, not its ballot: repair can rewrite an old value under a newer ballot.
-  const minted = Math.max(loser.state.version.time, written?.opTime ?? 0);
-  if (isLive && Math.abs(winner.ballot.time - minted) <= CONCURRENT_WITHIN_MS * 1_000) return 'superseded';
+  if (isLive && Math.abs(winner.ballot.time - writtenAt(loser.state, written)) <= CONCURRENT_WITHIN_MS * 1_000)
+    return 'superseded';
   // The conflict is certain if the winning write was based on a state from before the losing write was created. Use the
   // loser's version for this, because repair may have raised its ballot since.
   return base !== null && isMintedBelow(base, loser.state.version) ? 'certain' : 'possible';
+}
+
+/** Returns when the state's value was written. The ballot cannot tell, because repair may have raised it. */
+export function writtenAt(state: State, written = entryOf(state)): Micros {
+  return Math.max(state.version.time, written?.opTime ?? 0);
 }
 
 function classifyConsensusOverwrite(loser: Held, winner: State, written: WindowEntry | undefined): ConflictVerdict {
@@ -111,7 +115,7 @@ function remembers({ window }: State, { version, opTime, opIncarnation }: Window
 }
 
 /** Whether ballot `after` equals `before`, or is a later ballot derived from the same prepare round. */
-function isInChain(before: Ballot, after: Ballot): boolean {
+export function isInChain(before: Ballot, after: Ballot): boolean {
   return sameBallot(before, after) || isSuccessor(before, after);
 }
 

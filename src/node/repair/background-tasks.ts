@@ -134,6 +134,10 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     this.#ledger.late(message, record);
   }
 
+  reordered(message: AcceptMessage): void {
+    this.#ledger.reordered(message);
+  }
+
   /** Called when a peer becomes both connected and a voter. */
   linkUp(peer: string): void {
     this.policy.exchange(peer);
@@ -236,7 +240,8 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
         hintsDelivered: this.#hints.delivered,
         hintsExpired: this.#hints.expired,
         conflicts: this.#ledger.recorded,
-        conflictsKept: this.#ledger.kept,
+        // An entry can be removed before the ledger has counted it.
+        conflictsKept: Math.max(0, this.#ledger.kept),
         tombstonesCollected: this.#collector.collected,
       },
     };

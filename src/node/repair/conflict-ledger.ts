@@ -10,7 +10,9 @@ import {
   mergeConflicts,
   type Conflict,
 } from '../../core/repair/conflict-ledger.js';
-import { classifyOverwrite, type Evidence, type Held } from '../../core/repair/conflicts.js';
+import { classifyOverwrite, writtenAt, type Evidence, type Held } from '../../core/repair/conflicts.js';
+import { ReorderedWrites } from '../../core/repair/reordered-writes.js';
+import { sameBallot } from '../../core/register/ballot.js';
 import { LEDGER_SWEEP_PERIOD_MS } from '../../core/defaults.js';
 import type { AcceptMessage } from '../../core/register/peer-message.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -34,6 +36,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
   recorded = 0;
   /** Current number of entries in the ledger. */
   kept = 0;
+  readonly #reordered = new ReorderedWrites();
 
   protected begin(): void {
     this.#count('');
@@ -53,6 +56,8 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
    */
   changed({ key, before, after, base }: RecordChange, settledUntil: number): void {
     if (before.state === null || after.state === null || before.accepted === after.accepted) return;
+    if (base !== undefined && (!sameBallot(base, before.accepted) || this.#reordered.has(key)))
+      this.reordered({ key, ballot: after.accepted, state: after.state, base });
     const evidence = { settledUntil, base: base ?? null, isLive: base !== undefined };
     const loser = { ballot: before.accepted, state: before.state };
     this.#judge(key, loser, { ballot: after.accepted, state: after.state }, evidence);
@@ -68,6 +73,15 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
     this.#judge(key, { ballot, state }, { ballot: accepted, state: winner }, evidence);
   }
 
+  /** Records what a write was based on, and removes the possible conflicts that this disproves. */
+  reordered({ key, ballot, state, base }: Pick<AcceptMessage, 'key' | 'ballot' | 'state' | 'base'>): void {
+    if (base === undefined) return;
+    for (const { name } of this.#reordered.addWrite(key, { ballot, base, isLww: state.blind })) {
+      this.parts.context.replica.note({ space: 'conflict', name, bytes: null });
+      this.kept -= 1;
+    }
+  }
+
   /** Lists a page of conflicts in key order after the cursor `after`. `done` also receives the next cursor. */
   list(after: string, limit: number, done: ConflictsDone): void {
     this.parts.store.notes('conflict', '', after, limit, (error, notes) => {
@@ -79,6 +93,9 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
   #judge(key: string, loser: Held, winner: Held, evidence: Evidence): void {
     const fate = classifyOverwrite(loser, winner, evidence);
     if (fate === 'superseded') return;
+    const name = conflictName(key, loser.state.version);
+    const possible = { name, loser: loser.ballot, writtenAt: writtenAt(loser.state), winner: winner.ballot };
+    if (fate === 'possible' && !this.#reordered.addConflict(key, possible)) return;
     const { self, clock } = this.parts.context;
     const seen = { key, loser, winner, certain: fate === 'certain', node: self.node, now: clock.physicalMicros() };
     this.#record(conflictOf(seen));

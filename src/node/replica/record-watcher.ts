@@ -15,6 +15,8 @@ export interface RecordWatcher {
   followed(step: RecordStep): void;
   /** Called when a last-writer-wins write arrives that is older than the local record. */
   late(message: AcceptMessage, record: ReplicaRecord): void;
+  /** Called when any write arrives that the replica already has, or rejects for a higher ballot. */
+  reordered?(message: AcceptMessage): void;
   /** Called once per commit, which holds exactly the changes reported since the last call. */
   summarize?(): SummaryChange | undefined;
 }

@@ -314,6 +314,7 @@ export class Replica {
       this.#change(key, entry, result.record, from, base);
       return ACCEPTED;
     }
+    if (result.kind === 'unchanged' || result.kind === 'nack') this.#watcher.reordered?.(message);
     if (result.kind === 'unchanged') return ACCEPTED;
     // A rejected write can be a conflict only if it was made without reading an earlier value. Other rejected writes
     // are retried by their coordinator, so they are not lost.

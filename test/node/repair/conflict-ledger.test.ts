@@ -82,3 +82,20 @@ test('sequential writes under a low-latency (EL) policy record no conflicts', (t
   }
   t.deepEqual(texts(ledger(cluster)), []);
 });
+
+for (const level of ['ONE', 'QUORUM'] as const) {
+  test(`sequential writes that reach a replica out of order are no conflict: ONE, ${level}, ONE`, (t) => {
+    const cluster = new TestCluster();
+    const key = cluster.key('n1');
+    cluster.written('n1', key, 'a', 'ONE');
+    cluster.timeline.advance(200);
+    cluster.network.delayMs = ({ from, to }) => (from === 'n1' && to === 'n3' ? 200 : 0);
+    cluster.written('n1', key, 'b', level);
+    cluster.timeline.advance(120);
+    cluster.written('n2', key, 'c', 'ONE');
+    t.deepEqual(texts(ledger(cluster)), ['a'], 'n3 has not received b yet');
+    cluster.timeline.advance(500);
+    t.deepEqual(texts(ledger(cluster)), []);
+    t.is(cluster.of('n3').node.stats().repair.conflictsKept, 0);
+  });
+}
