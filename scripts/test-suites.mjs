@@ -38,6 +38,7 @@ const EXTENDED = [
   'test/cluster/processes.test.ts',
   'test/cluster/start-cluster.test.ts',
   'test/compatibility',
+  'test/console/agreement.test.ts',
   'test/console/node-states.test.ts',
   'test/console/page.test.ts',
   'test/console/standalone-page.test.ts',

@@ -44,6 +44,8 @@ export interface AttemptChannel {
   readonly supportsIncrements: boolean;
   /** False if the node runs a release without reservations, or is another kind of database. */
   readonly keepsReservations: boolean;
+  /** Whether the node accepts `isRetry` on a request. */
+  readonly countsRetries: boolean;
   readonly breaker: CircuitBreaker;
   readonly load: LoadScore;
   /** The time until which the node asked this client to back off. Until then, reads prefer other nodes. */
@@ -93,6 +95,8 @@ export abstract class Call extends ListEntry {
   /** The number of attempts that were sent and not definitely refused. Each may have been applied, or may still be. */
   unresolved = 0;
   last: Attempt | null = null;
+  /** Whether a node has counted an error of this call since the last attempt was sent. */
+  hasCountedError = false;
   /** How far a slow transfer may extend the deadline. 0 if the deadline is fixed. */
   deadlineMaxMs = 0;
   /** The timeout that starts when a wait for a rate limit ends. 0 if such a wait counts against the deadline. */

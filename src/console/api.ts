@@ -3,6 +3,7 @@ import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { Guarantee } from '../core/receipt.js';
+import type { LevelTable } from './figures/figure-types.js';
 
 /**
  * A node's state as displayed.
@@ -79,11 +80,19 @@ export interface LoadSettings {
   readonly level: Level | 'EACH';
 }
 
+export interface Percentiles {
+  readonly p50Ms?: number | undefined;
+  readonly p99Ms?: number | undefined;
+}
+
 /** Request statistics for one consistency level over a time window. */
 export interface LevelMetrics {
-  /** Requests per second, failed ones included. */
+  /** Reads and writes per second. Failed calls are included, and retries are not. */
   readonly perSecond?: number | undefined;
+  /** Scan pages per second. */
+  readonly scansPerSecond?: number | undefined;
   readonly answered: number;
+  /** Failed calls. `errors` also counts the attempts that were retried. */
   readonly failed: number;
   /** Number of successful requests that reached fewer replicas than their consistency level requires. */
   readonly degraded: number;
@@ -98,6 +107,8 @@ export interface LevelMetrics {
   readonly unverified?: number | undefined;
   /** Reads that missed a write acknowledged before the read started. */
   readonly stale: number;
+  /** For sampled reads: the stale share, with each node weighted by the reads that it served. */
+  readonly staleShare?: number | undefined;
   /** Mean lag of the stale reads, in versions and in milliseconds. */
   readonly staleVersions?: number | undefined;
   readonly staleMs?: number | undefined;
@@ -105,6 +116,8 @@ export interface LevelMetrics {
   readonly p50?: number | undefined;
   readonly p90?: number | undefined;
   readonly p99?: number | undefined;
+  readonly readLatency?: Percentiles | undefined;
+  readonly writeLatency?: Percentiles | undefined;
   readonly errors: Readonly<Partial<Record<ErrorCode, number>>>;
   /** Number of successful requests, grouped by the consistency guarantee that they received. */
   readonly guarantees: Readonly<Partial<Record<Guarantee, number>>>;
@@ -117,6 +130,8 @@ export interface SecondView {
   /** End of the one-second measurement interval, in Unix milliseconds. */
   readonly atMs: number;
   readonly levels: PerLevel<LevelMetrics>;
+  /** Present while some nodes are cut off from the largest group of connected nodes. */
+  readonly partition?: Readonly<Record<'largest' | 'others', PerLevel<LevelMetrics>>> | undefined;
 }
 
 /** The requests of all clients in the last ten seconds, as the nodes report them. */
@@ -125,7 +140,8 @@ interface TrafficView {
   readonly promises: PerLevel<ExpectedGuarantee>;
   /** Nodes whose requests are missing from `levels`, because they send no statistics. */
   readonly silent: readonly string[];
-  /** One sentence that compares reads at ONE and QUORUM, with its sample size. */
+  readonly figures: LevelTable;
+  /** The same as `figures.headline`. */
   readonly tradeOff: string;
 }
 
@@ -228,6 +244,7 @@ export interface ConsoleView {
   /** The demo load, measured at its clients. */
   readonly levels: PerLevel<LevelMetrics>;
   readonly promises: PerLevel<ExpectedGuarantee>;
+  readonly figures: LevelTable;
   readonly traffic: TrafficView;
   readonly wouldHave: PerLevel<CounterfactualView>;
   readonly recent: readonly EventView[];

@@ -2,12 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { invalidArgument, permanentRefusal } from '../core/errors.js';
 import type { LiveSample } from '../core/live/live-sample.js';
-import { tradeOffSentence } from '../core/live/trade-off.js';
 import type { ConsoleView, Control, LevelMetrics, LoadSettings, PerLevel, SecondView } from './api.js';
 import { Canary } from './canary.js';
 import { ClusterMonitor } from './cluster-monitor.js';
 import { Controls } from './controls.js';
 import { EventFeed } from './event-feed.js';
+import { demoTable, trafficTable } from './figures/level-table.js';
+import { sidesOf } from './figures/partition-sides.js';
 import { LevelStats, counterfactualViewOf } from './level-stats.js';
 import { perLevel } from '../core/level.js';
 import { LoadGenerator } from './load-generator.js';
@@ -16,6 +17,7 @@ import { expectedGuarantee, reasonsOf } from './guarantee-explanations.js';
 import type { TourCluster } from './tour/step-types.js';
 import { Tour } from './tour/tour.js';
 import { TrafficStats } from './traffic-stats.js';
+import { zonesOf } from './zones.js';
 
 const POLL_INTERVAL_MS = 400;
 /** Polling interval while an operator action is running. */
@@ -111,6 +113,9 @@ export class Console {
     const picture = this.#monitor.view();
     const { seconds, levels } = this.#stats.summary(nowMs);
     const live = this.parts.cluster.live();
+    const source = { live, traffic: this.#traffic, zones: zonesOf(this.parts.cluster.nodes) };
+    const traffic = this.#traffic.summaryOf();
+    const figures = trafficTable(source);
     const promisesOf = (metrics: PerLevel<LevelMetrics>): ConsoleView['promises'] =>
       perLevel((level) => ({
         guarantee: expectedGuarantee(level, picture.cluster.policy),
@@ -124,11 +129,13 @@ export class Console {
       measuredSeconds: seconds,
       levels,
       promises: promisesOf(levels),
+      figures: demoTable(source, this.#stats, nowMs),
       traffic: {
-        levels: this.#traffic.summary,
-        promises: promisesOf(this.#traffic.summary),
+        levels: traffic,
+        promises: promisesOf(traffic),
         silent: live.nodes.filter(({ state }) => state === 'silent').map(({ node, address }) => node ?? address),
-        tradeOff: tradeOffSentence(live.counterfactual),
+        figures,
+        tradeOff: figures.headline,
       },
       wouldHave: counterfactualViewOf(live),
       recent: this.#events.recent(),
@@ -206,7 +213,7 @@ export class Console {
   }
 
   #closeTrafficSecond(): void {
-    const second = this.#traffic.closeSecond(this.parts.clock.wallMs());
+    const second = this.#traffic.closeSecond(this.parts.clock.wallMs(), sidesOf(this.parts.cluster.live()));
     if (second !== undefined) for (const listener of this.#listeners) listener.traffic?.(second);
   }
 
@@ -218,7 +225,7 @@ export class Console {
     every(DETAILS_POLL_INTERVAL_MS, () => this.#monitor.pollDetails());
     every(DETAILS_POLL_INTERVAL_MS, () => this.#canary.judge());
     every(SECOND_MS, () => {
-      const second = this.#stats.closeSecond(this.parts.clock.wallMs());
+      const second = this.#stats.closeSecond(this.parts.clock.wallMs(), this.#traffic.sides);
       for (const listener of this.#listeners) listener.second(second);
       this.#publish();
     });

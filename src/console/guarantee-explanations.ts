@@ -21,7 +21,7 @@ export function reasonsOf(
   const isFull = Object.keys(guarantees).every(
     (one) => one === 'linearizable' || one === expectedGuarantee(level, policy),
   );
-  const refused = Object.keys(errors) as ErrorCode[];
+  const refused = figures.failed === 0 ? [] : (Object.keys(errors) as ErrorCode[]);
   const weaker = [
     ...(degraded > 0
       ? ['Too few replicas were reachable, so some responses are marked degraded and may be stale.']

@@ -2,15 +2,14 @@
 import type { ClusterLive } from '../core/live/cluster-stats.js';
 import { sumCounts } from '../core/live/sum-counts.js';
 import { LEVELS, perLevel, type Level } from '../core/level.js';
-import type { PerLevel, CounterfactualView, LevelMetrics, SecondView } from './api.js';
+import type { PerLevel, CounterfactualView, LevelMetrics, Percentiles, SecondView } from './api.js';
+import { splitBySide, type Sides } from './figures/partition-sides.js';
 import type { ErrorCode } from '../core/errors.js';
 import type { Guarantee, Receipt } from '../core/receipt.js';
 
 /** Length of the history kept for the charts. */
 export const HISTORY_SECONDS = 180;
 export const SUMMARY_SECONDS = 10;
-/** Latency samples kept per level and second. Further samples overwrite the oldest. */
-const SAMPLES_MAX = 512;
 
 /** How far behind a stale read was. */
 export interface Lag {
@@ -18,13 +17,17 @@ export interface Lag {
   readonly ms: number;
 }
 
-export class LevelStats {
-  #current = emptySecond();
-  readonly #past: { readonly atMs: number; readonly levels: PerLevel<Tally> }[] = [];
+/** One second's requests, by the node that received them. */
+type Second = Map<string, PerLevel<Tally>>;
 
-  answered(level: Level, receipt: Receipt, latencyMs: number, lag?: Lag): void {
-    const tally = this.#current[level];
-    tally.latencies[tally.answered % SAMPLES_MAX] = latencyMs;
+export class LevelStats {
+  #current: Second = new Map();
+  #recent: { readonly atMs: number; readonly second: Second }[] = [];
+  #history: SecondView[] = [];
+
+  answered(node: string, level: Level, receipt: Receipt, latencyMs: number, lag?: Lag): void {
+    const tally = this.#tally(node, level);
+    (receipt.operation === 'get' ? tally.readLatencies : tally.writeLatencies).push(latencyMs);
     tally.answered += 1;
     if (receipt.degraded) tally.degraded += 1;
     if (receipt.afterLatencyWrite) tally.afterLatencyWrites += 1;
@@ -36,35 +39,42 @@ export class LevelStats {
     tally.staleMs += lag.ms;
   }
 
-  failed(level: Level, code: ErrorCode): void {
-    const tally = this.#current[level];
+  failed(node: string, level: Level, code: ErrorCode): void {
+    const tally = this.#tally(node, level);
     tally.failed += 1;
     tally.errors[code] = (tally.errors[code] ?? 0) + 1;
   }
 
   /** Ends the current one-second measurement interval, adds it to the history and returns its statistics. */
-  closeSecond(atMs: number): SecondView {
-    const closed = { atMs, levels: this.#current };
-    this.#current = emptySecond();
-    this.#past.push(closed);
-    if (this.#past.length > HISTORY_SECONDS) this.#past.shift();
-    return viewOf(closed);
+  closeSecond(atMs: number, sides: Sides = []): SecondView {
+    const second = this.#current;
+    this.#current = new Map();
+    this.#recent = [...this.#recent, { atMs, second }].slice(-SUMMARY_SECONDS);
+    const partition = splitBySide(sides, [...second.keys()], (nodes) => metricsOf([second], nodes));
+    const point = { atMs, levels: metricsOf([second]), partition };
+    this.#history = [...this.#history, point].slice(-HISTORY_SECONDS);
+    return point;
   }
 
   history(): SecondView[] {
-    return this.#past.map(viewOf);
+    return this.#history;
   }
 
   /** Returns request statistics per consistency level for the last ten seconds, or less if fewer were measured. */
-  summary(nowMs: number): { readonly seconds: number; readonly levels: PerLevel<LevelMetrics> } {
+  summary(
+    nowMs: number,
+    { nodes, sinceMs = 0 }: { readonly nodes?: readonly string[] | undefined; readonly sinceMs?: number } = {},
+  ): { readonly seconds: number; readonly levels: PerLevel<LevelMetrics> } {
     // Select the samples of the last ten seconds, with 500 ms of tolerance for a late sampling timer.
-    const recent = this.#past
-      .slice(-SUMMARY_SECONDS)
-      .filter(({ atMs }) => nowMs - atMs < SUMMARY_SECONDS * 1_000 + 500);
-    return {
-      seconds: recent.length,
-      levels: perLevel((level) => figuresOf(recent.map((second) => second.levels[level]))),
-    };
+    const recent = this.#recent
+      .filter(({ atMs }) => atMs >= sinceMs && nowMs - atMs < SUMMARY_SECONDS * 1_000 + 500)
+      .map(({ second }) => second);
+    return { seconds: recent.length, levels: metricsOf(recent, nodes) };
+  }
+
+  #tally(node: string, level: Level): Tally {
+    if (!this.#current.has(node)) this.#current.set(node, emptySecond());
+    return this.#current.get(node)![level];
   }
 }
 
@@ -81,7 +91,8 @@ const COUNTERS = [
 type Counts = Record<(typeof COUNTERS)[number], number>;
 
 interface Tally extends Counts {
-  readonly latencies: number[];
+  readonly readLatencies: number[];
+  readonly writeLatencies: number[];
   readonly errors: Partial<Record<ErrorCode, number>>;
   readonly guarantees: Partial<Record<Guarantee, number>>;
 }
@@ -91,25 +102,40 @@ function counts(of: (name: keyof Counts) => number): Counts {
 }
 
 function emptySecond(): PerLevel<Tally> {
-  return perLevel(() => ({ ...counts(() => 0), latencies: [], errors: {}, guarantees: {} }));
+  return perLevel(() => ({ ...counts(() => 0), readLatencies: [], writeLatencies: [], errors: {}, guarantees: {} }));
 }
 
-function viewOf({ atMs, levels }: { readonly atMs: number; readonly levels: PerLevel<Tally> }): SecondView {
-  return { atMs, levels: perLevel((level) => figuresOf([levels[level]])) };
+function metricsOf(seconds: readonly Second[], nodes?: readonly string[]): PerLevel<LevelMetrics> {
+  const selected = seconds.flatMap((second) => [...second]).filter(([node]) => nodes?.includes(node) ?? true);
+  return perLevel((level) =>
+    figuresOf(
+      selected.map(([, tallies]) => tallies[level]),
+      seconds.length,
+    ),
+  );
 }
 
-function figuresOf(tallies: readonly Tally[]): LevelMetrics {
+function percentilesOf(latencies: readonly number[]): Percentiles {
+  const sorted = latencies.toSorted((a, b) => a - b);
+  return { p50Ms: percentile(sorted, 0.5), p99Ms: percentile(sorted, 0.99) };
+}
+
+function figuresOf(tallies: readonly Tally[], seconds: number): LevelMetrics {
   const sums = counts((name) => tallies.reduce((total, tally) => total + tally[name], 0));
-  const latencies = tallies.flatMap((tally) => tally.latencies).sort((a, b) => a - b);
+  const reads = tallies.flatMap((tally) => tally.readLatencies);
+  const writes = tallies.flatMap((tally) => tally.writeLatencies);
+  const latencies = [...reads, ...writes].sort((a, b) => a - b);
   const { stale, staleVersions, staleMs } = sums;
   return {
     ...sums,
-    perSecond: round((sums.answered + sums.failed) / Math.max(1, tallies.length)),
+    perSecond: round((sums.answered + sums.failed) / Math.max(1, seconds)),
     staleVersions: stale === 0 ? undefined : round(staleVersions / stale),
     staleMs: stale === 0 ? undefined : round(staleMs / stale),
     p50: percentile(latencies, 0.5),
     p90: percentile(latencies, 0.9),
     p99: percentile(latencies, 0.99),
+    readLatency: percentilesOf(reads),
+    writeLatency: percentilesOf(writes),
     errors: sumCounts(tallies.map((tally) => tally.errors)),
     guarantees: sumCounts(tallies.map((tally) => tally.guarantees)),
   };

@@ -89,7 +89,7 @@ export class LoadGenerator {
     try {
       const { value, receipt } = await caller.get(key, { level });
       const lag = this.#tracker.lagOf(key, this.#numberIn(value), newest, beganMs);
-      stats.answered(level, receipt, clock.monotonicMs() - beganMs, lag);
+      stats.answered(caller.node, level, receipt, clock.monotonicMs() - beganMs, lag);
       happenings.answered(caller.node, receipt, lag);
     } catch (error) {
       this.#failed(caller, 'get', level, error);
@@ -103,7 +103,7 @@ export class LoadGenerator {
     try {
       const { receipt } = await caller.put(key, `${this.#run} #${number}`, { level, ttlMs: KEY_TTL_MS });
       isAcknowledged = !receipt.superseded;
-      stats.answered(level, receipt, clock.monotonicMs() - beganMs);
+      stats.answered(caller.node, level, receipt, clock.monotonicMs() - beganMs);
       happenings.answered(caller.node, receipt);
     } catch (error) {
       this.#failed(caller, 'put', level, error);
@@ -114,7 +114,7 @@ export class LoadGenerator {
 
   #failed(caller: PinnedClient, operation: 'get' | 'put', level: Level, error: unknown): void {
     const failure = failureOf(error);
-    this.parts.stats.failed(level, failure.code);
+    this.parts.stats.failed(caller.node, level, failure.code);
     this.parts.happenings.failed(caller.node, operation, level, failure);
   }
 

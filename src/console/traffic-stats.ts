@@ -1,33 +1,44 @@
-/** Statistics of all clients' requests, from the samples that the nodes send every second. */
-import { LEVELS, perLevel } from '../core/level.js';
+/** Statistics of all clients' calls, from the samples that the nodes send every second. */
+import { COUNTERFACTUAL_WINDOW_MS } from '../core/defaults.js';
+import { LEVELS, perLevel, type Level } from '../core/level.js';
 import { mergedLevels, mergedTraffic } from '../core/live/cluster-stats.js';
 import type { LevelSample, LiveSample } from '../core/live/live-sample.js';
-import { trafficIn } from '../core/live/unverified-reads.js';
+import { incompleteReads, trafficIn } from '../core/live/unverified-reads.js';
 import type { LevelMetrics, PerLevel, SecondView } from './api.js';
+import { splitBySide, type Sides } from './figures/partition-sides.js';
+import { estimateStaleShare, type StaleShare } from './figures/stale-share.js';
 import { HISTORY_SECONDS, SUMMARY_SECONDS } from './level-stats.js';
 
 /** The nodes' timers are not aligned with the console's, so a chart point covers two seconds to include every node. */
 const POINT_SECONDS = 2;
+const SAMPLED_SECONDS = COUNTERFACTUAL_WINDOW_MS / 1_000;
 
 export class TrafficStats {
+  /** The groups of connected nodes. Summaries restart when they change, so that no figure mixes two situations. */
+  sides: Sides = [];
+  sidesChangedAtMs = 0;
   #current: LiveSample[] = [];
   /** The samples of the last seconds, oldest second first. */
   #recent: (readonly LiveSample[])[] = [];
   #history: SecondView[] = [];
-  #summary = metricsOf([]);
 
   add(sample: LiveSample): void {
     this.#current.push(sample);
   }
 
   /** Ends the current second and returns its chart point, or undefined if no node reported. */
-  closeSecond(atMs: number): SecondView | undefined {
-    this.#recent = [...this.#recent, this.#current].slice(-SUMMARY_SECONDS);
+  closeSecond(atMs: number, sides = this.sides): SecondView | undefined {
+    if (JSON.stringify(sides) !== JSON.stringify(this.sides)) {
+      this.sides = sides;
+      this.sidesChangedAtMs = atMs;
+      this.#recent = [];
+    }
+    this.#recent = [...this.#recent, this.#current].slice(-SAMPLED_SECONDS);
     this.#current = [];
-    this.#summary = metricsOf(this.#recent.flat());
-    const samples = this.#recent.slice(-POINT_SECONDS).flat();
+    const samples = this.#samples(POINT_SECONDS);
     if (samples.length === 0) return undefined;
-    const point = { atMs, levels: metricsOf(samples) };
+    const partition = splitBySide(sides, sides.flat(), (nodes) => metricsOf(this.#samples(POINT_SECONDS, nodes)));
+    const point = { atMs, levels: metricsOf(samples), partition };
     this.#history = [...this.#history, point].slice(-HISTORY_SECONDS);
     return point;
   }
@@ -36,28 +47,67 @@ export class TrafficStats {
     return this.#history;
   }
 
-  /** The statistics of the last ten seconds. */
-  get summary(): PerLevel<LevelMetrics> {
-    return this.#summary;
+  /** The period that a summary covers. */
+  get seconds(): number {
+    return Math.min(SUMMARY_SECONDS, this.#recent.length);
+  }
+
+  /** The period that the measured staleness covers. It is longer, because few reads are sampled. */
+  get sampledSeconds(): number {
+    return this.#recent.length;
+  }
+
+  /** Summarizes the calls to these nodes, by default to all. */
+  summaryOf(nodes?: readonly string[]): PerLevel<LevelMetrics> {
+    return metricsOf(this.#samples(SUMMARY_SECONDS, nodes));
+  }
+
+  /** Returns the staleness of the replies that clients received at this level. */
+  measuredStaleness(level: Level, nodes?: readonly string[]): StaleShare | undefined {
+    return stalenessIn(this.#samples(SAMPLED_SECONDS, nodes), LEVELS.indexOf(level));
+  }
+
+  /** Returns the staleness that the sampled reads of all levels would have had at this level. */
+  estimatedStaleness(level: Level): StaleShare | undefined {
+    const strata = byNode(this.#samples(SAMPLED_SECONDS)).map((samples) => {
+      const { counterfactual } = samples.at(-1)!;
+      const { asked, answered, stale } = counterfactual.levels[LEVELS.indexOf(level)]!.reads;
+      const unverified = Math.min(answered - stale, incompleteReads(counterfactual) - (asked - answered));
+      const served = rateOf(samples, ({ levels }) => sum(levels, servedReads)) * counterfactual.windowSeconds;
+      return { served, sampled: answered, stale, unverified };
+    });
+    return estimateStaleShare(strata);
+  }
+
+  #samples(seconds: number, nodes?: readonly string[]): LiveSample[] {
+    return this.#recent
+      .slice(-seconds)
+      .flat()
+      .filter(({ node }) => nodes?.includes(node) ?? true);
   }
 }
 
 function metricsOf(samples: readonly LiveSample[]): PerLevel<LevelMetrics> {
-  const levels = mergedLevels(samples.map(trafficIn));
+  const merged = mergedLevels(samples.map(trafficIn));
   return perLevel((level) => {
     const index = LEVELS.indexOf(level);
-    const { reads, writes } = levels[index]!;
+    const { reads, writes } = merged[index]!;
     const { count, degraded, latency, errors, guarantees = {} } = mergedTraffic([reads, writes]);
+    const rate = (of: (one: LevelSample) => number): number => rateOf(samples, ({ levels }) => of(levels[index]!));
     return {
-      perSecond: rateOf(samples, index),
+      perSecond: round(rate((one) => one.reads.count + one.writes.count) + Math.max(0, rate(failedCalls))),
+      scansPerSecond: round(rate(({ scanPages = 0 }) => scanPages)),
       answered: count,
-      failed: total(errors),
+      failed: Math.max(0, failedCalls(merged[index]!)),
       degraded,
       reads: reads.checked,
       stale: reads.stale,
+      staleShare: stalenessIn(samples, index)?.share,
       unverified: reads.unverified,
       p50: latency.p50Ms,
       p99: latency.p99Ms,
+      readLatency: { p50Ms: reads.latency.p50Ms, p99Ms: reads.latency.p99Ms },
+      writeLatency: { p50Ms: writes.latency.p50Ms, p99Ms: writes.latency.p99Ms },
       errors,
       // Older nodes count no guarantees. A share of the other nodes' requests would not describe the cluster.
       guarantees: samples.some((sample) => sample.levels[index]!.reads.unverified === undefined) ? {} : guarantees,
@@ -65,18 +115,42 @@ function metricsOf(samples: readonly LiveSample[]): PerLevel<LevelMetrics> {
   });
 }
 
-/** Adds up the nodes' request rates at one level, each over the time that the node's own samples cover. */
-function rateOf(samples: readonly LiveSample[], index: number): number {
-  const covered = new Map<string, number>();
-  for (const { node, seconds } of samples) covered.set(node, (covered.get(node) ?? 0) + seconds);
-  const rate = samples.reduce((sum, { node, levels }) => sum + requestsIn(levels[index]!) / covered.get(node)!, 0);
+function stalenessIn(all: readonly LiveSample[], index: number): StaleShare | undefined {
+  const strata = byNode(all).map((samples) => {
+    const seconds = samples.map((sample) => trafficIn(sample)[index]!);
+    const unverified = sum(seconds, ({ reads }) => reads.unverified ?? 0);
+    return {
+      served: sum(seconds, servedReads),
+      sampled: sum(seconds, ({ reads }) => reads.checked) + unverified,
+      stale: sum(seconds, ({ reads }) => reads.stale),
+      unverified,
+    };
+  });
+  return estimateStaleShare(strata);
+}
+
+/** Each retry cancels the error before it. The result is negative at a node that serves another node's retries. */
+function failedCalls({ reads, writes, retries = 0 }: LevelSample): number {
+  return sum([...Object.values(reads.errors), ...Object.values(writes.errors)], (count) => count) - retries;
+}
+
+function servedReads({ coordinatedReads, reads }: LevelSample): number {
+  return coordinatedReads ?? reads.count;
+}
+
+/** Adds up the nodes' rates, each over the time that the node's own samples cover. */
+function rateOf(all: readonly LiveSample[], count: (sample: LiveSample) => number): number {
+  return sum(byNode(all), (samples) => sum(samples, count) / sum(samples, ({ seconds }) => seconds));
+}
+
+function byNode(samples: readonly LiveSample[]): LiveSample[][] {
+  return [...new Set(samples.map(({ node }) => node))].map((id) => samples.filter(({ node }) => node === id));
+}
+
+function sum<T>(items: readonly T[], of: (item: T) => number): number {
+  return items.reduce((total, item) => total + of(item), 0);
+}
+
+function round(rate: number): number {
   return Math.round(rate * 10) / 10;
-}
-
-function requestsIn({ reads, writes }: LevelSample): number {
-  return reads.count + writes.count + total(reads.errors) + total(writes.errors);
-}
-
-function total(counts: Readonly<Record<string, number>>): number {
-  return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }

@@ -22,6 +22,8 @@ interface RequestBase {
   readonly timeoutMs: number;
   /** Set only on the reads and writes of `update`. */
   readonly reservation?: Reservation | undefined;
+  /** Set on a read or write whose previous attempt a node answered with an error. Used only for statistics. */
+  readonly isRetry?: true | undefined;
 }
 
 export interface GetRequest extends RequestBase {

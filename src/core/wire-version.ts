@@ -35,6 +35,8 @@ const FEATURE_VERSIONS = {
   writeForwarding: 11,
   /** A request can be an increment, and a reply can carry its result. */
   increments: 11,
+  /** A client marks a request that repeats a failed one, so that live statistics count each call once. */
+  retryFlag: 11,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -8,6 +8,7 @@ import type { Layout } from '../core/members/rebalance-plan.js';
 import { lostIn } from '../core/members/membership-config.js';
 import { defaultLevel, type PolicyState } from '../core/policy.js';
 import {
+  isRangeRequest,
   sizeOf,
   type GetRequest,
   type MutateRequest,
@@ -131,6 +132,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       coordinator: new Coordinator(this.#context, this.#background.policy, this.#background),
       members: this.#membership.members,
       execute: this.#executeInternal,
+      onRead: (pending) => this.live.reading(pending),
       forwardsWrites: this.#options.forwardsWrites !== false,
     });
   }
@@ -174,11 +176,14 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
-    this.#execute(request, done, { origin: 'client', connection: caller?.connection ?? '' });
+    this.#execute(this.live.received(request, this.stand.policy), done, {
+      origin: 'client',
+      connection: caller?.connection ?? '',
+    });
   }
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
-    if (request.reservation !== undefined) return undefined;
+    if (request.reservation !== undefined || request.isRetry === true) return undefined;
     return this.#membership.members.votes && !this.#stopping ? this.#localReads.answer(request, caller) : undefined;
   }
 
@@ -312,23 +317,27 @@ export class Node implements Kv, NodeClock, RequestOwner {
     const { origin, connection } = source;
     const { members } = this.#membership;
     if (this.#stopping && origin !== 'self') done(refusals.stopping());
-    else if (!members.votes) done(refusals.notVoting(members.standing.reason));
-    else if (request.kind === 'list')
+    else if (!members.votes) {
+      const refusal = refusals.notVoting(members.standing.reason);
+      if (origin !== 'client' || isRangeRequest(request)) done(refusal);
+      else this.#refuse(request, refusal, source, done);
+    } else if (request.kind === 'list')
       listLocalKeys(
         { ...this.#options, ring: this.#ring, admission: this.#admission, node: this },
         request,
         connection,
         done,
       );
-    else if (request.kind === 'scan') this.#scan(request, done, connection);
+    else if (request.kind === 'scan') this.#scan(request, done, source);
     else this.#executeOnKey(request, done, source);
   }
 
-  #scan(request: ScanRequest, done: Done, connection: string): void {
+  #scan(request: ScanRequest, done: Done, { origin, connection }: Source): void {
     const full = this.#admission.take(0, connection);
     if (full !== undefined) return done(refusals.overloaded(full));
     this.#scans.page(request, (reply) => {
       this.#admission.release(0, connection);
+      if (origin === 'client' && reply.kind === 'page') this.live.scanned(this.#levelOf(request));
       done(reply);
     });
   }
@@ -377,7 +386,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     if (pending.request.reservation?.action !== 'observe') this.live.answered(pending, reply);
   }
 
-  #levelOf(request: GetRequest | MutateRequest): Level {
+  #levelOf(request: GetRequest | MutateRequest | ScanRequest): Level {
     return request.level ?? defaultLevel(this.stand.policy);
   }
 }

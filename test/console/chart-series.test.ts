@@ -9,7 +9,7 @@ const p50 = (figures: LevelMetrics): number | undefined => figures.p50;
 /** Builds one second of statistics, with a single QUORUM response if `latencyMs` is given. */
 function second(atMs: number, latencyMs?: number): SecondView {
   const stats = new LevelStats();
-  if (latencyMs !== undefined) stats.answered('QUORUM', receiptOf(), latencyMs);
+  if (latencyMs !== undefined) stats.answered('n1', 'QUORUM', receiptOf(), latencyMs);
   return stats.closeSecond(atMs);
 }
 

@@ -10,8 +10,8 @@ const SETTLED = { policy: 'PC/EC', settling: false } as const;
 
 function figures(receipts: readonly Partial<Receipt>[], errors: readonly ErrorCode[] = []): LevelMetrics {
   const stats = new LevelStats();
-  for (const receipt of receipts) stats.answered('QUORUM', receiptOf(receipt), 1);
-  for (const code of errors) stats.failed('QUORUM', code);
+  for (const receipt of receipts) stats.answered('n1', 'QUORUM', receiptOf(receipt), 1);
+  for (const code of errors) stats.failed('n1', 'QUORUM', code);
   return stats.closeSecond(0).levels.QUORUM;
 }
 

@@ -4,10 +4,10 @@ import { receiptOf } from './scripted-cluster.js';
 
 test('the ten-second summary excludes samples from before a long pause', (t) => {
   const stats = new LevelStats();
-  stats.answered('QUORUM', receiptOf(), 500);
+  stats.answered('n1', 'QUORUM', receiptOf(), 500);
   stats.closeSecond(1_000);
   t.like(stats.summary(1_100), { seconds: 1, levels: { QUORUM: { answered: 1, p50: 500 } } });
-  stats.answered('QUORUM', receiptOf(), 5);
+  stats.answered('n1', 'QUORUM', receiptOf(), 5);
   stats.closeSecond(3_600_000);
   t.like(stats.summary(3_600_100), { seconds: 1, levels: { QUORUM: { answered: 1, p50: 5 } } });
 });

@@ -56,9 +56,12 @@ withBrowser('the page loads without errors or external requests, and removes the
   t.notRegex(page.url(), /token/);
   await page.locator('#health.good').waitFor();
   t.is(await page.locator('.link').count(), 3);
-  await page.locator('[data-level=QUORUM] .meter.latency b', { hasText: 'ms' }).waitFor();
+  await page.locator('[data-level=QUORUM] [data-column=readLatency] b', { hasText: 'ms' }).waitFor();
   await page.locator('#canary .valid').waitFor();
-  await page.locator('[data-level=ALL] .would', { hasText: 'est.' }).first().waitFor();
+  await page
+    .locator('[data-level=ALL] [data-column=stale]', { hasText: /of \d+ reads/ })
+    .first()
+    .waitFor();
   await page.locator('[data-level=QUORUM] .meter:last-child b', { hasText: '100 %' }).waitFor();
   await shoot(page, 'healthy-light');
   t.deepEqual(problems, []);
@@ -105,6 +108,7 @@ withBrowser(
     t.is(await page.locator('.link.cut').count(), 2);
     await page.locator('.recent .error', { hasText: 'UNAVAILABLE' }).first().waitFor();
     await page.locator('[data-node=n1].not-ready').waitFor();
+    await page.locator('#trade-off', { hasText: 'QUORUM: 100 % on side n2 n3, 0 % on side n1' }).waitFor();
     await shoot(page, 'partition-pc');
     await heal(page);
     t.is(await page.locator('.link.cut').count(), 0);
@@ -161,7 +165,7 @@ withBrowser('the load generator form stops and starts traffic and sets its consi
   await page.locator('#load-running').uncheck();
   await page.locator('#levels-note', { hasText: 'no traffic' }).waitFor();
   await page.locator('#load-running').check();
-  await page.locator('#levels-note', { hasText: 'ten seconds' }).waitFor();
+  await page.locator('#levels-note', { hasText: 'demo clients' }).waitFor();
   await close();
   t.pass();
 });
@@ -209,7 +213,10 @@ for (const [name, width, height, dark] of [
   withBrowser(`the layout has no horizontal overflow or clipped text: ${name}`, async (t) => {
     const { page, problems, close } = await open({ width, height, dark });
     await page.locator('#canary .verdict').waitFor();
-    await page.locator('[data-level=ALL] .would', { hasText: 'est.' }).first().waitFor();
+    await page
+      .locator('[data-level=ALL] [data-column=stale]', { hasText: /of \d+ reads/ })
+      .first()
+      .waitFor();
     t.true((await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth')) <= 0);
     const cutShort = await page.evaluate<
       string[]

@@ -65,12 +65,12 @@ withBrowser('the page shows application traffic, and unknown staleness during a 
       await untilAnswered(() => db.get('stock', { level: 'QUORUM' }));
       return page.locator(selector, { hasText }).isVisible();
     });
-  await readUntil('#trade-off', /0 % would have been stale \(n = \d+\)/);
+  await readUntil('#trade-off', /est\. below [\d.]+ % are stale \(0 of \d+ sampled\)/);
   await readUntil('[data-level=QUORUM] .meter:last-child b', '100 %');
   await shoot(page, 'standalone-traffic');
   await cluster.partition('n1 | n2 n3');
-  await readUntil('#trade-off', 'staleness is unknown');
-  await readUntil('[data-level=QUORUM]', /unknown a replica did not reply\s*est\. unknown/);
+  await readUntil('#trade-off', 'partitioned');
+  await readUntil('[data-level=QUORUM]', /unknown a replica did not reply/);
   await shoot(page, 'standalone-partition');
   await cluster.heal();
   t.deepEqual((await untilAnswered(() => db.page())).items, [], 'the console wrote nothing');

@@ -13,7 +13,7 @@ function summaryOf(...samples: readonly (readonly [node: string, reads: Partial<
     );
   }
   stats.closeSecond(1_000);
-  return stats.summary.ALL;
+  return stats.summaryOf().ALL;
 }
 
 test('two samples of a node within one second add to the counts but not to the rate', (t) => {
@@ -40,5 +40,5 @@ test('the charts have a gap while no node reports, and old samples leave the sum
     stats.history.map(({ atMs }) => atMs),
     [1_000, 2_000],
   );
-  t.is(stats.summary.ONE.answered, 0);
+  t.is(stats.summaryOf().ONE.answered, 0);
 });

@@ -2,6 +2,9 @@ import type { Command } from 'commander';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { ClusterWatch, type ClusterWatchOptions } from '../../adapters/grpc/admin/cluster-watch.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
+import { trafficTable } from '../../console/figures/level-table.js';
+import { sidesOf } from '../../console/figures/partition-sides.js';
+import { TrafficStats } from '../../console/traffic-stats.js';
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
 import { retryableRefusal } from '../../core/errors.js';
 import { addNodes, type NodesOptions } from '../arguments.js';
@@ -9,10 +12,16 @@ import { locateCluster, locateNodes, preferLocalCluster, usesClusterFile } from 
 import { example, perform } from '../program.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
-import { topView } from '../terminal/top-view.js';
+import { topView, type TopSnapshot } from '../terminal/top-view.js';
 
 interface TopOptions extends NodesOptions {
+  readonly details?: boolean | undefined;
   readonly once?: boolean | undefined;
+}
+
+interface Frame {
+  readonly snapshot: TopSnapshot;
+  readonly lines: readonly string[];
 }
 
 /** How long to wait for the first statistics from every node. Nodes send statistics once per second. */
@@ -29,18 +38,30 @@ const CTRL_C = '\u0003';
 export function setup(command: Command): void {
   addNodes(command, 'of the nodes to watch instead of a cluster file')
     .option('--once', 'print the current statistics once and exit')
-    .addHelpText('after', example('top', 'top --once', 'top --json | head -5'))
+    .option('--details', 'also show errors by code, and all estimates and predictions')
+    .addHelpText('after', example('top', 'top --once --details', 'top --json | head -5'))
     .addHelpText('after', '\nWith --json, prints one line per second. On a terminal, press q to quit.')
     .action(perform(top));
 }
 
 async function top(options: TopOptions, output: Output): Promise<void> {
-  const watch = new ClusterWatch({ ...(await nodesOf(preferLocalCluster(options, output))), clock: systemClock });
+  const traffic = new TrafficStats();
+  const watch = new ClusterWatch({
+    ...(await nodesOf(preferLocalCluster(options, output))),
+    clock: systemClock,
+    onSample: (sample) => traffic.add(sample),
+  });
+  const nextFrame = (): Frame => {
+    const live = watch.now();
+    traffic.closeSecond(live.atMs, sidesOf(live));
+    const snapshot = { ...live, figures: trafficTable({ live, traffic }) };
+    return { snapshot, lines: topView(snapshot, output.style, options.details === true) };
+  };
   try {
     await waitUntil(() => watch.isWhole, FIRST_SAMPLES_MS);
     if (watch.accessError !== undefined) throw watch.accessError;
-    if (options.once === true) return showOnce(watch, output);
-    await showUntilStopped(watch, output);
+    if (options.once === true) return showOnce(nextFrame(), output);
+    await showUntilStopped(nextFrame, output);
   } finally {
     watch.stop();
   }
@@ -55,21 +76,20 @@ async function nodesOf(options: NodesOptions): Promise<Omit<ClusterWatchOptions,
   return { nodes, credentials };
 }
 
-function showOnce(watch: ClusterWatch, output: Output): void {
-  const live = watch.now();
+function showOnce({ snapshot: live, lines }: Frame, output: Output): void {
   if (live.policy === undefined) {
     const addresses = live.nodes.map(({ address }) => address).join(', ');
     throw retryableRefusal('UNAVAILABLE', `No node answers at ${addresses}. Start the cluster with: npx fulcrum up`);
   }
-  output.result(live, ...topView(live, output.style));
+  output.result(live, ...lines);
 }
 
-async function showUntilStopped(watch: ClusterWatch, output: Output): Promise<void> {
+async function showUntilStopped(nextFrame: () => Frame, output: Output): Promise<void> {
   const screen = new LiveScreen();
   const show = (): void => {
-    const live = watch.now();
-    if (output.json) output.event(live);
-    else screen.draw(topView(live, output.style));
+    const { snapshot, lines } = nextFrame();
+    if (output.json) output.event(snapshot);
+    else screen.draw(lines);
   };
   show();
   const timer = setInterval(show, LIVE_PERIOD_MS);

@@ -1,13 +1,18 @@
 /** Renders the `fulcrum top` screen as lines of text. */
+import type { Figure, LevelTable } from '../../console/figures/figure-types.js';
+import { milliseconds as latencyText } from '../../console/page/format.js';
 import type { ClusterLive } from '../../core/live/cluster-stats.js';
 import type { CounterfactualReads, Latency, LevelSample, ReadTraffic, Traffic } from '../../core/live/live-sample.js';
-import { tradeOffSentence } from '../../core/live/trade-off.js';
 import { incompleteReads } from '../../core/live/unverified-reads.js';
 import { bytesText } from '../../edge/format-bytes.js';
 import { textTable } from './text-table.js';
 import type { Paint, Style } from './output.js';
 
-export function topView(live: ClusterLive, style: Style): string[] {
+export interface TopSnapshot extends ClusterLive {
+  readonly figures: LevelTable;
+}
+
+export function topView(live: TopSnapshot, style: Style, showsDetails: boolean): string[] {
   return [
     title(live, style),
     '',
@@ -17,7 +22,27 @@ export function topView(live: ClusterLive, style: Style): string[] {
     links(live, style),
     ...hints(live, style),
     '',
-    ...section('Requests', 'in the last second', style),
+    ...levelTable(live.figures, style),
+    ...(showsDetails ? details(live, style) : []),
+  ];
+}
+
+function levelTable({ scope, headline, sides }: LevelTable, style: Style): string[] {
+  const head = ['level', 'read latency', 'write latency', 'stale reads', 'success rate', 'linearizable'];
+  const tables = sides.flatMap(({ name, levels }) => {
+    const rows = levels.flatMap(({ level, rate, readLatency, writeLatency, stale, success, linearizable }) => {
+      const cells: Figure[] = [{ text: level, remark: rate }, readLatency, writeLatency, stale, success, linearizable];
+      return [cells.map(({ text }) => text), cells.map(({ remark }) => style.dim(remark))];
+    });
+    return [...(sides.length > 1 ? [style.warning(`Side ${name}`)] : []), textTable(head, rows, style)];
+  });
+  return [...section('Consistency levels', scope, style), headline, ...tables];
+}
+
+function details(live: ClusterLive, style: Style): string[] {
+  return [
+    '',
+    ...section('Requests', 'in the last second, including retries', style),
     traffic(live, style),
     '',
     ...counterfactual(live, style),
@@ -110,13 +135,13 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
   const what = `${percent(all.share)} of the requests of the last ${all.windowSeconds} s: ${all.reads} reads, ${all.writes} writes`;
   const incomplete = incompleteReads(all);
   const rows = all.levels.map(({ level, reads, writes }, index) => {
-    const { predicted, measured, calibrationError } = staleness[index]!;
+    const { predicted, calibrationError } = staleness[index]!;
     return [
       level,
       ...readCells(reads, style),
       latency(writes.latency),
       failing(writes.asked, writes.answered, style),
-      incomplete > 0 ? 'unknown' : `${percent(predicted)} / ${percent(measured)}`,
+      incomplete > 0 ? 'unknown' : percent(predicted),
       percent(calibrationError),
     ];
   });
@@ -131,22 +156,16 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
   const head = ['', 'read p50 / p99', 'fails', 'stale', 'versions', 'ms behind'];
   return [
     ...section('Comparison of consistency levels', what, style),
-    textTable(
-      [...head, 'write p50 / p99', 'fails', 'predicted / measured stale', 'off by'],
-      [...rows, ...replicas],
-      style,
-    ),
+    textTable([...head, 'write p50 / p99', 'fails', 'predicted stale', 'off by'], [...rows, ...replicas], style),
     ...(incomplete > 0
       ? [style.dim(`  unknown: a replica did not reply to ${incomplete} of ${all.reads} sampled reads`)]
       : []),
-    '',
-    tradeOffSentence(all),
   ];
 }
 
 function readCells(reads: CounterfactualReads, style: Style): string[] {
   const { asked, answered, stale, staleShare, versionsBehind, msBehind } = reads;
-  const staleText = answered > 0 && staleShare === undefined ? 'unknown' : percent(staleShare);
+  const staleText = answered === 0 ? '-' : staleShare === undefined ? 'unknown' : `${stale} of ${answered}`;
   return [
     latency(reads.latency),
     failing(asked, answered, style),
@@ -171,7 +190,7 @@ function alarming(number: number, paint: Paint): string {
 }
 
 function milliseconds(ms: number | undefined): string {
-  return ms === undefined ? '-' : `${ms < 10 ? ms.toFixed(2) : ms < 100 ? ms.toFixed(1) : Math.round(ms)} ms`;
+  return ms === undefined ? '-' : latencyText(ms);
 }
 
 function percent(share: number | undefined): string {

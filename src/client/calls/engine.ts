@@ -219,6 +219,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
     const timeoutMs = timeForNode(Math.min(waitLimitMs, leftMs));
     const attempt = new Attempt(call, carrier, call.request(timeoutMs, now, this.#time), waitLimitMs, call.last);
     if (!carrier.keepsReservations) attempt.request = withoutReservation(attempt.request);
+    if (call.hasCountedError && carrier.countsRetries) attempt.request = { ...attempt.request, isRetry: true };
+    call.hasCountedError = false;
     const leave = carrier.breaker.tryAcquire(now);
     if (!leave.granted) throw new Error(`node ${carrier.name} was chosen although its breaker is open`);
     attempt.lease = leave;
@@ -237,6 +239,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     notePushback(attempt, error, this.now());
     const isCutOff = this.nodes.noteCutOff(attempt, error, this.now());
     if (error.definite) call.unresolved -= 1;
+    call.hasCountedError = error.code !== 'THROTTLED' && error.reason !== 'stopping';
     if (isRateLimit(error) && !hasPendingAttempt(call)) this.#retries.ended(call);
     if (failures.isAnswer(error.code)) {
       this.#retries.succeeded();

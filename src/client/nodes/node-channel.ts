@@ -62,6 +62,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   largeMs = -Infinity;
   progressMs = -Infinity;
   keepsReservations = false;
+  countsRetries = false;
   coordinatesScans = false;
   supportsIncrements = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
@@ -223,6 +224,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   opened(hello: Hello, exchange: ClockExchange): void {
     this.tried = true;
     this.problem = undefined;
+    this.countsRetries = supportsFeature('retryFlag', hello.wireVersion ?? 0);
     this.keepsReservations = supportsFeature('reservations', hello.wireVersion ?? 0);
     this.coordinatesScans = supportsFeature('rangeReads', hello.wireVersion ?? 0);
     // A back end without a wire version runs in this process, and applies operations with this release's code.

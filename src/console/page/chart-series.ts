@@ -12,12 +12,14 @@ export function columnsOf(
   seconds: readonly SecondView[],
   levels: readonly Level[],
   reads: readonly ((figures: LevelMetrics) => number | undefined)[],
+  select: (second: SecondView) => SecondView['levels'] | undefined = (second) => second.levels,
 ): { readonly times: number[]; readonly columns: Column[] } {
   const rows = seconds.flatMap((second, index) => {
     const before = seconds[index - 1];
     // Insert an empty sample to break the line at a gap.
     const isAfterGap = before !== undefined && second.atMs - before.atMs > GAP_FROM_MS;
-    return isAfterGap ? [{ atMs: before.atMs + 1, levels: undefined }, second] : [second];
+    const row = { atMs: second.atMs, levels: select(second) };
+    return isAfterGap ? [{ atMs: before.atMs + 1, levels: undefined }, row] : [row];
   });
   return {
     times: rows.map(({ atMs }) => atMs / 1_000),
@@ -36,6 +38,6 @@ export function isolatedPoints(column: ArrayLike<number | null | undefined>): nu
 }
 
 /** Returns the share of stale reads, or undefined if no read was checked or some could not be. */
-export function staleShareOf({ stale, reads, unverified = 0 }: LevelMetrics): number | undefined {
-  return reads === 0 || unverified > 0 ? undefined : stale / reads;
+export function staleShareOf({ stale, staleShare, reads, unverified = 0 }: LevelMetrics): number | undefined {
+  return reads === 0 || unverified > 0 ? undefined : (staleShare ?? stale / reads);
 }

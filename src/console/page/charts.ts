@@ -2,7 +2,7 @@
 import type uPlotType from 'uplot';
 import type { Level } from '../../core/level.js';
 import type { ConsoleView, FaultView, LevelMetrics, SecondView } from '../api.js';
-import { byId, el } from './dom.js';
+import { byId, el, set, setText } from './dom.js';
 import { milliseconds, share } from './format.js';
 import { columnsOf, isolatedPoints, staleShareOf } from './chart-series.js';
 import type { Source } from './source-switch.js';
@@ -17,8 +17,8 @@ const SHOWN_SECONDS = 120;
 const MOMENTS = [120, 60, 0];
 const AXIS_WIDTH = 56;
 const RIGHT = 16;
-/** Cached reads take no measurable time at the node, so they are drawn at the bottom of the logarithmic axis. */
-const LATENCY_MS_MIN = 0.05;
+/** The bottom of the logarithmic axis. */
+const LATENCY_MS_MIN = 0.001;
 
 // `uPlot.Scale.Distr.Logarithmic`, which exists as a type only.
 // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
@@ -30,13 +30,26 @@ interface Kind {
   readonly target: string;
   readonly height: number;
   readonly lines: readonly Read[];
+  /** Selects the requests to chart. Default: those of all nodes. */
+  readonly select?: (second: SecondView) => SecondView['levels'] | undefined;
   readonly scale: uPlotType.Scale;
   readonly label: (value: number) => string;
   /** Default: zero, half and the top of the axis. */
   readonly ticks?: readonly number[];
 }
 
-const SHARES: uPlotType.Scale = { range: [0, 1.02] };
+const RATE_CHART: Omit<Kind, 'target' | 'lines'> = {
+  height: 104,
+  scale: { range: (_, __, most) => [0, roundedUp(Math.max(10, most || 0))] },
+  label: (value) => value.toLocaleString('en', { notation: 'compact' }),
+};
+const SHARE_CHART: Omit<Kind, 'target' | 'lines'> = {
+  height: 104,
+  scale: { range: [-0.02, 1.02] },
+  label: (value) => `${Math.round(value * 100)} %`,
+  ticks: [0, 0.5, 1],
+};
+const successRate: Read = ({ answered, failed }) => share(answered, answered + failed);
 const KINDS: readonly Kind[] = [
   {
     target: 'chart-latency',
@@ -47,31 +60,18 @@ const KINDS: readonly Kind[] = [
       range: (_, least, most) => [Math.min(0.5, least || 0.5), Math.max(20, most || 20) * 1.1],
     },
     label: (value) => milliseconds(value).replace(/\.0+ /, ' '),
-    ticks: [0.1, 1, 10, 100, 1_000, 10_000],
+    ticks: [0.01, 0.1, 1, 10, 100, 1_000, 10_000],
   },
+  { ...RATE_CHART, target: 'chart-rate', lines: [({ perSecond }) => perSecond] },
+  { ...RATE_CHART, target: 'chart-scans', lines: [({ scansPerSecond }) => scansPerSecond] },
   {
-    target: 'chart-rate',
-    height: 104,
-    lines: [({ perSecond }) => perSecond],
-    scale: { range: (_, __, most) => [0, roundedUp(Math.max(10, most || 0))] },
-    label: (value) => value.toLocaleString('en', { notation: 'compact' }),
-  },
-  {
+    ...SHARE_CHART,
     target: 'chart-answered',
-    height: 104,
-    lines: [({ answered, failed }) => share(answered, answered + failed)],
-    scale: SHARES,
-    label: (value) => `${Math.round(value * 100)} %`,
-    ticks: [0, 0.5, 1],
+    lines: [successRate],
+    select: ({ partition, levels }) => partition?.largest ?? levels,
   },
-  {
-    target: 'chart-stale',
-    height: 104,
-    lines: [staleShareOf],
-    scale: SHARES,
-    label: (value) => `${Math.round(value * 100)} %`,
-    ticks: [0, 0.5, 1],
-  },
+  { ...SHARE_CHART, target: 'chart-cut-off', lines: [successRate], select: ({ partition }) => partition?.others },
+  { ...SHARE_CHART, target: 'chart-stale', lines: [staleShareOf] },
 ];
 
 export class Charts {
@@ -88,7 +88,8 @@ export class Charts {
       ...LEVELS.map((level) => el('span', { class: `key level-${level}` }, el('i', { class: `dash-${level}` }), level)),
     );
     this.#make();
-    new ResizeObserver(() => this.#resize()).observe(byId('chart-latency'));
+    const observer = new ResizeObserver(() => this.#resize());
+    for (const { target } of KINDS) observer.observe(byId(target));
   }
 
   /** Rebuilds the charts with the current theme's colours. */
@@ -108,6 +109,13 @@ export class Charts {
     this.#offsetMs = nowMs - Date.now();
     this.#faults = faults;
     this.#source = source;
+    const hasPartition = this.#seconds[source].some(
+      ({ atMs, partition }) => partition !== undefined && nowMs - atMs < SHOWN_SECONDS * 1_000,
+    );
+    set(byId('chart-cut-off').parentElement!, { hidden: !hasPartition });
+    set(byId('chart-scans').parentElement!, { hidden: source === 'demo' });
+    setText(byId('success-caption'), hasPartition ? 'Success, largest side' : 'Success rate');
+    setText(byId('latency-place'), source === 'demo' ? 'clients' : 'nodes');
     this.#draw();
   }
 
@@ -167,8 +175,8 @@ export class Charts {
   }
 
   #draw(): void {
-    for (const [index, { lines }] of KINDS.entries()) {
-      const { times, columns } = columnsOf(this.#seconds[this.#source], LEVELS, lines);
+    for (const [index, { lines, select }] of KINDS.entries()) {
+      const { times, columns } = columnsOf(this.#seconds[this.#source], LEVELS, lines, select);
       this.#plots[index]?.setData([times, ...columns] as uPlotType.AlignedData);
     }
     this.#drawTimeline();

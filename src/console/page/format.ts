@@ -2,7 +2,7 @@
 
 export function milliseconds(value: number | undefined): string {
   if (value === undefined) return '–';
-  if (value < 0.01) return '< 0.01 ms';
+  if (value < 0.1) return `${Math.max(1, Math.round(value * 1_000))} µs`;
   if (value >= 1_000) return `${(value / 1_000).toFixed(1)} s`;
   return `${value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2)} ms`;
 }

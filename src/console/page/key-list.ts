@@ -1,4 +1,5 @@
 /** The key browser's list: one page of the keys with a prefix. */
+import type { NodeView } from '../api.js';
 import type { KeyRow } from '../keys/key-api.js';
 import { askKeys, errorText } from './api-client.js';
 import { button, byId, el, set, setText } from './dom.js';
@@ -17,6 +18,8 @@ export class KeyList {
   #nowMs = Date.now();
   /** Counts requests, so that a late reply cannot replace a newer one. */
   #requests = 0;
+  #isLoading = false;
+  #clusterState = '';
 
   constructor(private readonly open: (key: string) => void) {
     const field = byId('key-prefix', HTMLInputElement);
@@ -30,16 +33,25 @@ export class KeyList {
     this.#next.addEventListener('click', () => void this.load([...this.#cursors, this.#nextCursor!]));
   }
 
+  /** Reloads the current page if the nodes' key counts or states have changed. An idle cluster is not scanned. */
+  refresh(nodes: readonly NodeView[]): void {
+    const clusterState = JSON.stringify(nodes.map(({ keys, state }) => [keys, state]));
+    if (this.#isLoading || clusterState === this.#clusterState) return;
+    this.#clusterState = clusterState;
+    void this.load();
+  }
+
   /** Loads a page, by default the current one. Shows an error instead of rejecting. */
   async load(cursors = this.#cursors): Promise<void> {
     const request = (this.#requests += 1);
+    this.#isLoading = true;
     const page = await askKeys({ do: 'list', prefix: this.#prefix, cursor: cursors.at(-1) }).catch(errorText);
     if (request !== this.#requests) return;
+    this.#isLoading = false;
     const hasFailed = typeof page === 'string';
     this.#cursors = cursors;
-    this.#items = hasFailed ? [] : page.items;
     this.#nextCursor = hasFailed ? undefined : page.nextCursor;
-    this.#rows.replaceChildren(...this.#items.map((item) => this.#rowOf(item)));
+    this.#showItems(hasFailed ? [] : page.items);
     this.showTtls(this.#nowMs);
     set(this.#previous, { disabled: cursors.length === 0 });
     set(this.#next, { disabled: this.#nextCursor === undefined });
@@ -53,6 +65,16 @@ export class KeyList {
       const text = expiresAtMs === undefined ? 'none' : expiresAtMs > nowMs ? duration(expiresAtMs - nowMs) : 'expired';
       setText(this.#rows.children[index]!.lastElementChild!, text);
     }
+  }
+
+  #showItems(items: readonly KeyRow[]): void {
+    if (JSON.stringify(items) === JSON.stringify(this.#items)) return;
+    const focusedKey = this.#rows.querySelector(':focus')?.textContent;
+    this.#items = items;
+    this.#rows.replaceChildren(...items.map((item) => this.#rowOf(item)));
+    this.#rows
+      .querySelectorAll('button')
+      [items.findIndex(({ key }) => key === focusedKey)]?.focus({ preventScroll: true });
   }
 
   #rowOf({ key, preview }: KeyRow): HTMLElement {

@@ -19,6 +19,7 @@ export class KeyPanel {
   }
 
   show({ nowMs, nodes }: ConsoleView): void {
+    if (hasToken()) this.#list.refresh(nodes);
     this.#list.showTtls(nowMs);
     this.#replicas.zones = new Map(nodes.map(({ id, zone }) => [id, zone]));
   }

@@ -1,64 +1,50 @@
+import type { Figure } from '../figures/figure-types.js';
 import { el, set, setText } from './dom.js';
-import { percent } from './format.js';
+
+/** The latency axis is logarithmic. */
+const AXIS_FROM_MS = 0.01;
+const AXIS_TO_MS = 5_000;
 
 /** A table cell with a bar, a number and a remark. */
 export class Meter {
   readonly #bar = el('i', { class: 'bar' });
-  readonly #mark = el('i', { class: 'mark' });
-  readonly #ghost = el('i', { class: 'ghost', hidden: true });
-  readonly #would = el('small', { class: 'would' });
+  readonly #mark = el('i', { class: 'mark', hidden: true });
   readonly #number = el('b');
-  readonly #remark = el('small');
+  readonly #remark = el('small', { class: 'remark' });
   readonly root;
 
   /** `caption` replaces the column header on narrow screens. */
-  constructor(kind: 'latency' | 'share', caption: string) {
-    const track = el(
-      'span',
-      { class: 'track', 'aria-hidden': 'true' },
-      this.#bar,
-      this.#ghost,
-      ...(kind === 'latency' ? [this.#mark] : []),
-    );
+  constructor(
+    private readonly kind: 'latency' | 'share',
+    column: string,
+    caption: string,
+  ) {
     this.root = el(
       'span',
-      { class: `meter ${kind}`, role: 'cell' },
+      { class: `meter ${kind}`, role: 'cell', 'data-column': column },
       el('small', { class: 'caption' }, caption),
-      track,
+      el('span', { class: 'track', 'aria-hidden': 'true' }, this.#bar, this.#mark),
       this.#number,
       ' ',
       this.#remark,
-      this.#would,
     );
   }
 
-  range(from: number | undefined, to: number | undefined, text: string, remark: string): void {
-    const isKnown = from !== undefined && to !== undefined;
-    this.#bar.style.left = `${(from ?? 0) * 100}%`;
-    this.#bar.style.width = isKnown ? `${Math.max(0.012, to - from) * 100}%` : '0';
-    this.#mark.style.left = `${(from ?? 0) * 100}%`;
-    set(this.#mark, { hidden: !isKnown });
+  show({ text, remark, value, p99, isEstimate = false }: Figure): void {
     setText(this.#number, text);
     setText(this.#remark, remark);
+    this.root.classList.toggle('estimate', isEstimate);
+    const isRange = this.kind === 'latency' && value !== undefined;
+    const left = isRange ? latencyPosition(value) : 0;
+    const width = isRange ? Math.max(0.012, latencyPosition(p99 ?? value) - left) : (value ?? 0);
+    set(this.#mark, { hidden: !isRange });
+    this.#mark.style.left = `${left * 100}%`;
+    this.#bar.style.left = `${left * 100}%`;
+    this.#bar.style.width = `${width * 100}%`;
   }
+}
 
-  /** Draws an estimated value as an outline over the bar that shows the measured value. */
-  ghost(from: number | undefined, to: number | undefined, text: string): void {
-    const isKnown = from !== undefined && to !== undefined;
-    set(this.#ghost, { hidden: !isKnown || to === 0 });
-    setText(this.#would, text);
-    if (!isKnown) return;
-    this.#ghost.style.left = `${from * 100}%`;
-    this.#ghost.style.width = `${Math.max(0.03, to - from) * 100}%`;
-  }
-
-  unknown(reason: string): void {
-    this.fill(undefined, reason, 'unknown');
-  }
-
-  fill(part: number | undefined, remark: string, text = percent(part)): void {
-    this.#bar.style.width = `${(part ?? 0) * 100}%`;
-    setText(this.#number, text);
-    setText(this.#remark, remark);
-  }
+/** Returns the position of a latency on the axis, from 0 to 1. */
+export function latencyPosition(ms: number): number {
+  return Math.min(1, Math.max(0, Math.log(ms / AXIS_FROM_MS) / Math.log(AXIS_TO_MS / AXIS_FROM_MS)));
 }

@@ -29,11 +29,24 @@ export class AcknowledgedWrites {
   /** One ring buffer of writes per slot. */
   readonly #numbers = new Float64Array(SLOTS * ACKNOWLEDGED_KEPT * FIELDS);
   readonly #incarnations = new Array<string>(SLOTS * ACKNOWLEDGED_KEPT);
+  #spacing: Micros = 0;
+
+  /**
+   * Sets the round-trip time to the farthest peer. A peer's query arrives half of it after the read began, so the writes
+   * kept for a hot key are spaced to reach back that far.
+   */
+  setRoundTrip(roundTripMs: number): void {
+    this.#spacing = (roundTripMs * 1_000) / ACKNOWLEDGED_KEPT;
+  }
 
   add(key: string, version: Version, at: Micros): void {
     const slot = hashText(key) % SLOTS;
     const mark = hashText(key, 1);
-    const count = this.#countAt(slot, mark);
+    const kept = this.#countAt(slot, mark);
+    const replacesNewest =
+      kept >= ACKNOWLEDGED_KEPT &&
+      Math.abs(this.#timeAt(slot, kept - 1) - this.#timeAt(slot, kept - 2)) < this.#spacing;
+    const count = replacesNewest ? kept - 1 : kept;
     this.#slots[slot * 2] = mark;
     this.#slots[slot * 2 + 1] = count + 1;
     const place = (count % ACKNOWLEDGED_KEPT) * SLOTS + slot;
@@ -57,6 +70,10 @@ export class AcknowledgedWrites {
         at: field(AT),
       };
     });
+  }
+
+  #timeAt(slot: number, index: number): Micros {
+    return this.#numbers[((index % ACKNOWLEDGED_KEPT) * SLOTS + slot) * FIELDS + AT]!;
   }
 
   #countAt(slot: number, mark: number): number {

@@ -130,7 +130,14 @@ function mergedLevel(levels: readonly LevelSample[], index: number): LevelSample
     stale: sum(reads, (one) => one.stale),
     unverified: sum(reads, (one) => one.unverified ?? 0),
   };
-  return { level: LEVELS[index]!, reads: merged, writes: mergedTraffic(levels.map((one) => one.writes)) };
+  return {
+    level: LEVELS[index]!,
+    reads: merged,
+    writes: mergedTraffic(levels.map((one) => one.writes)),
+    retries: sum(levels, (one) => one.retries ?? 0),
+    scanPages: sum(levels, (one) => one.scanPages ?? 0),
+    coordinatedReads: sum(levels, (one) => one.coordinatedReads ?? one.reads.count),
+  };
 }
 
 export function mergedTraffic(traffic: readonly Traffic[]): Traffic {

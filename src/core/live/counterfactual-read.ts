@@ -13,8 +13,6 @@ interface CounterfactualReadOptions {
   readonly homes: readonly string[];
   /** The time at which the replicas were queried. */
   readonly begunAt: Micros;
-  /** The reply sent to the client; undefined if it was an error. */
-  readonly actual: ActualAnswer | undefined;
 }
 
 export interface ActualAnswer {
@@ -77,9 +75,11 @@ export class CounterfactualRead {
   /**
    * Returns the latency and staleness that each consistency level would have had. Replicas that have not replied count
    * as timed out.
+   *
+   * @param actual - the reply sent to the client, unless it was an error
    */
-  observe(): ReadObservation {
-    const { homes, begunAt, actual } = this.options;
+  observe(actual?: ActualAnswer): ReadObservation {
+    const { homes, begunAt } = this.options;
     const level = (asked: Level): WouldAnswer | undefined => this.#atLevel(requiredReplicas(asked, homes.length));
     const replicas = homes.map((node) => {
       const arrival = this.#arrivals.find((one) => one.node === node);

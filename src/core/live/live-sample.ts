@@ -50,8 +50,17 @@ export interface LivePolicy extends PolicyState {
 export interface LevelSample {
   readonly level: Level;
   readonly reads: ReadTraffic;
-  /** Puts and deletes, conditional ones included. */
+  /** Puts, deletes and increments, conditional ones included. */
   readonly writes: Traffic;
+  /**
+   * Reads and writes that an SDK sent again after an error. Over all nodes, errors minus retries is the number of
+   * failed calls. Nodes before release 0.3 omit this field and the next two.
+   */
+  readonly retries?: number | undefined;
+  /** Scan pages returned to clients. */
+  readonly scanPages?: number | undefined;
+  /** The reads from which this node samples: those that it coordinated, whichever node received them. */
+  readonly coordinatedReads?: number | undefined;
 }
 
 export interface Traffic {
@@ -88,7 +97,7 @@ export interface Latency {
 }
 
 /**
- * The latency and staleness that requests would have had at each level. After replying to a sampled read, the
+ * The latency and staleness that requests would have had at each level. For a sampled read, the
  * coordinator queries all replicas. For a sampled write, it times every replica's acknowledgement.
  */
 export interface Counterfactual {

@@ -46,6 +46,8 @@ class Cell {
 export class RequestCounters {
   /** Client requests since startup. */
   calls = 0;
+  /** Further counts of the current second, as defined in {@link LevelSample}. */
+  events = noEvents();
   readonly #cells = new Map<string, Cell>();
   #last: Cell | undefined;
   /** Reads checked for staleness in the current second, by level. */
@@ -82,6 +84,7 @@ export class RequestCounters {
         level,
         reads: { ...traffic(reads, seconds), ...this.#checked[level] },
         writes: traffic(writes, seconds),
+        ...this.events[level],
       };
     });
   }
@@ -89,6 +92,7 @@ export class RequestCounters {
   /** Resets the per-second counters. */
   next(): void {
     this.#checked = noneChecked();
+    this.events = noEvents();
     for (const { now } of this.#cells.values()) {
       now.latency.clear();
       now.degraded = 0;
@@ -131,6 +135,10 @@ function traffic(cells: readonly Cell[], seconds: number): Traffic {
 
 function noneChecked(): Record<Level, { checked: number; stale: number; unverified: number }> {
   return perLevel(() => ({ checked: 0, stale: 0, unverified: 0 }));
+}
+
+function noEvents(): Record<Level, { retries: number; scanPages: number; coordinatedReads: number }> {
+  return perLevel(() => ({ retries: 0, scanPages: 0, coordinatedReads: 0 }));
 }
 
 function noGuarantees(): Record<Guarantee, number> {

@@ -7,11 +7,14 @@ export function samplesPerSecond(nodes: number): number {
 
 /**
  * Samples requests uniformly at random, up to a cap per second. The gap to the next sample is drawn from a geometric
- * distribution, so an unsampled request costs one subtraction.
+ * distribution, so an unsampled request needs no random number.
  */
 export class Sampler {
   #left: number;
   #allowed: number;
+  #requests = 0;
+  /** Lower than `share` under load. Otherwise the first requests of each second would use up the cap. */
+  #probability: number;
 
   constructor(
     /** The fraction of requests to sample, from 0 to 1. */
@@ -20,12 +23,14 @@ export class Sampler {
     /** Returns random numbers in [0, 1). */
     private readonly unit: () => number,
   ) {
+    this.#probability = share;
     this.#left = share > 0 ? this.#distance() : Infinity;
     this.#allowed = perSecondMax();
   }
 
   /** Returns whether to sample this request. Call once per request. */
   takes(): boolean {
+    this.#requests += 1;
     this.#left -= 1;
     if (this.#left > 0) return false;
     this.#left = this.#distance();
@@ -37,9 +42,14 @@ export class Sampler {
   /** Resets the number of requests that may still be sampled. Call once per second. */
   second(): void {
     this.#allowed = this.perSecondMax();
+    const probability = Math.min(this.share, this.#allowed / Math.max(1, this.#requests));
+    this.#requests = 0;
+    if (probability === this.#probability) return;
+    this.#probability = probability;
+    this.#left = this.#distance();
   }
 
   #distance(): number {
-    return this.share >= 1 ? 1 : Math.floor(Math.log(1 - this.unit()) / Math.log(1 - this.share)) + 1;
+    return this.#probability >= 1 ? 1 : Math.floor(Math.log(1 - this.unit()) / Math.log(1 - this.#probability)) + 1;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Samples the requests that this node coordinates and measures the latency and staleness that each other consistency
- * level would have produced. Sampling never changes or delays the reply.
+ * level would have produced. Sampling never changes a reply, and no reply waits for it.
  */
 import { AcknowledgedWrites, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
 import { delayOf } from '../../core/live/bounded-staleness.js';
@@ -44,6 +44,7 @@ export class CounterfactualSampler {
   readonly #writes: Sampler;
   readonly #readsInFlight = new Set<SampledRead>();
   readonly #writesInFlight = new Set<SampledWrite>();
+  readonly #awaitingReply = new WeakMap<PendingRequest, SampledRead>();
   #timed: TimedWrite | null = null;
 
   constructor(parts: SamplerDeps) {
@@ -56,18 +57,27 @@ export class CounterfactualSampler {
     this.#writes = new Sampler(parts.share, perSecondMax, unit);
   }
 
+  /**
+   * Called before this node coordinates a read. A sample must start now: by the end of a quorum read, the writes that a
+   * read at ONE would have missed have arrived or been repaired.
+   */
+  reading(pending: PendingRequest): void {
+    if (this.#deps.share > 0 && this.#reads.takes()) this.#awaitingReply.set(pending, this.#sample(pending));
+  }
+
   /** Called after this node replies to a client request, received directly or forwarded by a peer. */
   answered(pending: PendingRequest, reply: Reply): void {
     if (this.#deps.share === 0) return;
     if (pending.request.kind === 'get') {
-      if (this.#reads.takes()) this.#sample(pending, reply);
+      if (this.#readsInFlight.size > 0) this.#awaitingReply.get(pending)?.onClientReply(this.#actual(pending, reply));
     } else if (reply.kind === 'mutated')
       this.#acknowledged?.add(pending.key, reply.version, this.#deps.context.clock.physicalMicros());
   }
 
   readLocally(key: string, homes: readonly string[], reply: ValueReply): void {
     if (this.#deps.share === 0 || !this.#reads.takes()) return;
-    this.#sample({ key, homes, level: 'ONE', startedMs: this.#deps.context.clock.monotonicMs() }, reply);
+    const read: AnsweredRead = { key, homes, level: 'ONE', startedMs: this.#deps.context.clock.monotonicMs() };
+    this.#sample(read).onClientReply(this.#actual(read, reply));
   }
 
   /** Starts timing a write that is about to be sent to the replicas. Returns undefined if it is not sampled. */
@@ -84,21 +94,23 @@ export class CounterfactualSampler {
 
   /** Called once a second to update the samplers and finish samples that have timed out. */
   second(): void {
+    const { ring, links } = this.#deps.context;
+    this.#acknowledged?.setRoundTrip(Math.max(0, ...ring.nodes.map((node) => links.clocks.baseRoundTripMs(node))));
     this.#reads.second();
     this.#writes.second();
     for (const read of this.#readsInFlight) if (read.isLate) this.#onRead(read);
     for (const write of this.#writesInFlight) if (write.isLate) this.#onWritten(write);
   }
 
-  #sample(answered: AnsweredRead, reply: Reply): void {
+  #sample({ key, homes }: AnsweredRead): SampledRead {
     const { context } = this.#deps;
-    const { key, homes } = answered;
     const acknowledged = this.#acknowledged?.of(key) ?? [];
     const onTimed = this.log.addTimed.bind(this.log);
-    const sample = { key, homes, actual: this.#actual(answered, reply), acknowledged, onTimed };
+    const sample = { key, homes, acknowledged, onTimed };
     const read = new SampledRead(context, sample, this.#onRead);
     this.#readsInFlight.add(read);
     read.start();
+    return read;
   }
 
   #actual({ level, startedMs }: AnsweredRead, reply: Reply): ActualAnswer | undefined {
@@ -111,7 +123,7 @@ export class CounterfactualSampler {
 
   readonly #onRead = (sampled: SampledRead): void => {
     if (!this.#readsInFlight.delete(sampled)) return;
-    const observation = sampled.read.observe();
+    const observation = sampled.read.observe(sampled.actual);
     const { actual } = observation;
     if (actual !== undefined) this.#deps.onChecked(actual.level, freshnessOf(actual.isStale, observation));
     const arrivals = new Map(sampled.read.arrivals.map(({ node, latencyMs }) => [node, latencyMs]));

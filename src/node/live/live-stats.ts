@@ -5,9 +5,16 @@ import type { LiveSample } from '../../core/live/live-sample.js';
 import type { LiveStats, NodeState, RequestStats } from '../../core/live/node-stats.js';
 import { RequestCounters } from '../../core/live/request-counters.js';
 import { Watchers, type LiveWatcher } from '../../core/live/watchers.js';
-import { defaultLevel } from '../../core/policy.js';
+import { defaultLevel, type Policy } from '../../core/policy.js';
 import { USERS_KEY } from '../../core/permissions.js';
-import type { GetRequest, MutateRequest, Reply, ValueReply } from '../../core/request.js';
+import {
+  isRangeRequest,
+  type GetRequest,
+  type MutateRequest,
+  type Reply,
+  type Request,
+  type ValueReply,
+} from '../../core/request.js';
 import type { LiveSource } from '../../ports/admin.js';
 import type { Timer } from '../../ports/clock.js';
 import { CounterfactualSampler } from './counterfactual-sampler.js';
@@ -62,6 +69,25 @@ export class LiveStatsCollector implements LiveSource {
     return this.#requests.calls;
   }
 
+  /** Counts a client's retry. Returns the request without its retry flag, which a peer may not support. */
+  received(request: Request, policy: Policy): Request {
+    if (request.isRetry !== true) return request;
+    if (!isRangeRequest(request)) this.#requests.events[request.level ?? defaultLevel(policy)].retries += 1;
+    return { ...request, isRetry: undefined };
+  }
+
+  scanned(level: Level): void {
+    this.#requests.events[level].scanPages += 1;
+  }
+
+  /** Called before this node coordinates a read. */
+  reading(pending: PendingRequest<GetRequest>): void {
+    const { origin } = pending.source;
+    if (origin === 'self' || isInternalUserRequest(pending.request, origin)) return;
+    this.#requests.events[pending.level].coordinatedReads += 1;
+    this.#counterfactuals.reading(pending);
+  }
+
   /** Records a completed request. */
   answered(pending: PendingRequest, reply: Reply): void {
     const { operation, level, startedMs, homes } = pending;
@@ -79,7 +105,8 @@ export class LiveStatsCollector implements LiveSource {
 
   /** Counts a read at consistency level ONE that was served synchronously from this node's cache. */
   readLocally(key: string, homes: readonly string[], reply: ValueReply): void {
-    this.#requests.add('get', 'ONE', reply, 0, true);
+    this.#requests.add('get', 'ONE', reply, reply.serverMicros / 1_000_000, true);
+    this.#requests.events.ONE.coordinatedReads += 1;
     this.#counterfactuals.readLocally(key, homes, reply);
   }
 

@@ -1,5 +1,5 @@
 /**
- * Checks a completed read for staleness. It requests every replica's version of the key, as a quorum read does, and the
+ * Checks a read for staleness. It requests every replica's version of the key, as a quorum read does, and the
  * writes of that key which each replica has acknowledged.
  */
 import type { AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
@@ -16,7 +16,6 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 interface ReadToSample {
   readonly key: string;
   readonly homes: readonly string[];
-  readonly actual: ActualAnswer | undefined;
   /** Writes of the key that this node has acknowledged. */
   readonly acknowledged: readonly AcknowledgedWrite[];
   /** Called when a peer reports the replica latencies of its last sampled write. */
@@ -28,6 +27,8 @@ const ACKNOWLEDGED = 2;
 
 export class SampledRead implements ReplySink {
   readonly read: CounterfactualRead;
+  /** The reply to the client. Undefined until it is sent, and if it is an error. */
+  actual: ActualAnswer | undefined;
   readonly #context: CoordinatorContext;
   readonly #key: string;
   readonly #others: readonly string[];
@@ -45,13 +46,12 @@ export class SampledRead implements ReplySink {
     this.#onTimed = sample.onTimed;
     this.#onDone = onDone;
     this.#startedMs = clock.monotonicMs();
-    // Each other replica sends two replies: its version and its acknowledged writes.
-    this.#outstanding = this.#others.length * 2;
+    // Wait for the local record, the reply to the client, and each other replica's version and acknowledged writes.
+    this.#outstanding = 2 + this.#others.length * 2;
     this.read = new CounterfactualRead({
       self: self.node,
       homes: sample.homes,
       begunAt: clock.physicalMicros(),
-      actual: sample.actual,
     });
     this.read.onAcknowledged(self.node, sample.acknowledged);
   }
@@ -65,8 +65,13 @@ export class SampledRead implements ReplySink {
       const asked = this.#others.filter((id) => links.canSend(id));
       links.request(asked, { kind: 'read', key, known: accepted }, this, HELD);
       for (const id of asked) links.repair(id, { kind: 'acknowledged', key }, this, ACKNOWLEDGED);
-      this.#received(this.#others.length * 2 - asked.length * 2);
+      this.#received(1 + this.#others.length * 2 - asked.length * 2);
     });
+  }
+
+  onClientReply(actual: ActualAnswer | undefined): void {
+    this.actual = actual;
+    this.#received(1);
   }
 
   get isLate(): boolean {

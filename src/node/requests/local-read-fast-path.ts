@@ -18,6 +18,14 @@ interface FastPathNode extends NodeClock {
 
 export class LocalReadFastPath {
   readonly #receipts = new Map<readonly string[], ReceiptShape>();
+  /**
+   * The duration of the first read in this event loop iteration. The other reads of its frame report the same time,
+   * which saves two clock readings each.
+   */
+  #measuredMicros: number | undefined;
+  readonly #forgetMeasurement = (): void => {
+    this.#measuredMicros = undefined;
+  };
 
   /** `policies.stand` is the node's current policy. */
   constructor(
@@ -32,6 +40,7 @@ export class LocalReadFastPath {
     const { node, context, admission } = this;
     const { policy } = this.policies.stand;
     if ((request.level ?? defaultLevel(policy)) !== 'ONE') return undefined;
+    const startedMs = this.#measuredMicros === undefined ? context.clock.monotonicMs() : 0;
     if (refusalOf(request, 'client', node) !== undefined) return undefined;
     if (!admission.hasRoomFor(sizeOf(request), caller?.connection)) return undefined;
     const homes = context.ring.homeReplicas(request.key);
@@ -42,9 +51,21 @@ export class LocalReadFastPath {
     const expired = state !== null && state.expiresAt > 0 && state.isExpired(node.now());
     const known = this.#receipts.get(homes);
     const receipt = known?.policy === policy ? known : this.#receiptOf(homes);
-    const reply = valueReply(request, { accepted, state, expired }, receipt, 0);
+    const reply = valueReply(
+      request,
+      { accepted, state, expired },
+      receipt,
+      this.#measuredMicros ?? this.#measure(startedMs),
+    );
     node.live.readLocally(request.key, homes, reply);
     return reply;
+  }
+
+  #measure(startedMs: number): number {
+    const { clock } = this.context;
+    this.#measuredMicros = Math.ceil((clock.monotonicMs() - startedMs) * 1_000);
+    clock.defer(this.#forgetMeasurement);
+    return this.#measuredMicros;
   }
 
   #receiptOf(homes: readonly string[]): ReceiptShape {

@@ -18,6 +18,8 @@ interface RequestRouterDeps {
   readonly members: { readonly votes: boolean; readonly standing: MemberStatus };
   /** Executes an internal request. */
   readonly execute: Kv['execute'];
+  /** Called before this node coordinates a read. */
+  readonly onRead: (pending: PendingRequest<GetRequest>) => void;
   readonly forwardsWrites: boolean;
 }
 
@@ -58,11 +60,15 @@ export class RequestRouter {
   /** Reservations are kept by the key's first reachable replica, which also coordinates the key's writes. */
   #get(pending: PendingRequest<GetRequest>): void {
     const { request, homes, source } = pending;
-    const { context, coordinator } = this.deps;
-    if (request.reservation === undefined) return coordinator.get(pending);
+    const { context, coordinator, onRead } = this.deps;
+    if (request.reservation === undefined) {
+      onRead(pending);
+      return coordinator.get(pending);
+    }
     const first = homes.find((id) => id === context.self.node || context.links.reachable(id));
     if (first !== context.self.node && source.origin === 'client') return this.#forward(pending);
     this.reservations.admit(pending, (after) => {
+      onRead(pending);
       if (after === undefined || !readFromWrite(context, pending, after)) coordinator.get(pending);
     });
   }

@@ -1,5 +1,8 @@
 import test from 'ava';
 import { topView } from '../../../src/bin/terminal/top-view.js';
+import { trafficTable } from '../../../src/console/figures/level-table.js';
+import { sidesOf } from '../../../src/console/figures/partition-sides.js';
+import { TrafficStats } from '../../../src/console/traffic-stats.js';
 import { clusterLive } from '../../../src/core/live/cluster-stats.js';
 import { sampleOf } from '../../adapters/grpc/admin/fake-live.js';
 
@@ -12,7 +15,11 @@ function shown(...samples: readonly Parameters<typeof sampleOf>[1][]): string {
     node: `n${index + 1}`,
     sample: fields === undefined ? undefined : sampleOf(1, { node: `n${index + 1}`, ...fields }),
   }));
-  return topView(clusterLive(watched), style).join('\n');
+  const live = clusterLive(watched);
+  const traffic = new TrafficStats();
+  for (const { sample } of watched) if (sample !== undefined) traffic.add(sample);
+  traffic.closeSecond(0, sidesOf(live));
+  return topView({ ...live, figures: trafficTable({ live, traffic }) }, style, true).join('\n');
 }
 
 test('top shows the policy, nodes, hints, traffic and level comparison', (t) => {
@@ -22,7 +29,7 @@ test('top shows the policy, nodes, hints, traffic and level comparison', (t) => 
   t.regex(text, /hints {2}n1 for n3: 7 \(700 B\)/);
   t.regex(text, /QUORUM +reads +0 .* UNAVAILABLE 1\n/);
   t.regex(text, /Comparison of consistency levels {2}1\.00 % of the requests of the last 30 s: 1 reads, 1 writes/);
-  t.regex(text, /ONE +1\.\d\d ms \/ 1\.\d\d ms +0 % +100 % +2\.0 +30 \(max 30\)/);
+  t.regex(text, /ONE +1\.\d\d ms \/ 1\.\d\d ms +0 % +1 of 1 +2\.0 +30 \(max 30\)/);
   t.regex(text, /ALL +- +100 % +- /);
   t.regex(text, /ONE at n1 +5\.\d\d ms/);
 });
@@ -51,4 +58,8 @@ test('top shows staleness as unknown if a replica did not reply to the sampled r
   t.regex(text, /QUORUM +5\.\d\d ms \/ 5\.\d\d ms +0 % +unknown /);
   t.regex(text, /QUORUM +reads .* unknown +UNAVAILABLE/);
   t.regex(text, /a replica did not reply to 1 of 1 sampled reads/);
+});
+
+test('top shows each side of a partition separately', (t) => {
+  t.regex(shown({}, {}, { links: [] }), /Side n1 n2\n.*2 failed: unavailable.*Side n3\n.*1 failed: unavailable/s);
 });

@@ -12,12 +12,11 @@ function held(ballot: Ballot): HeldVersion {
   return { accepted: ballot, version: versionOf(ballot, 0), weak: false, isAbsent: false };
 }
 
-function startRead(actual?: Ballot): CounterfactualRead {
+function startRead(): CounterfactualRead {
   return new CounterfactualRead({
     self: 'n1',
     homes: ['n1', 'n2', 'n3'],
     begunAt: NOW,
-    actual: actual === undefined ? undefined : { level: 'ONE', begunAt: NOW, held: held(actual) },
   });
 }
 
@@ -42,12 +41,12 @@ test("a consistency level's estimated latency is that of the slowest replica it 
 });
 
 test('a stale local replica makes ONE stale and adds a repair round to higher levels', (t) => {
-  const read = startRead(old);
+  const read = startRead();
   read.onHeld('n1', held(old), 0);
   read.onHeld('n2', held(recent), 3);
   read.onHeld('n3', held(old), 4);
   read.onAcknowledged('n2', [{ version: versionOf(recent, 0), at: NOW - 40_000 }]);
-  const { levels, replicas, actual, lastWrite } = read.observe();
+  const { levels, replicas, actual, lastWrite } = read.observe({ level: 'ONE', begunAt: NOW, held: held(old) });
   t.deepEqual(levels, {
     ONE: { latencyMs: 0, stale: { versions: 1, ms: 40 }, repairs: false },
     QUORUM: { latencyMs: 6, stale: undefined, repairs: true },

@@ -21,7 +21,18 @@ test('sampling stops at the per-second cap', (t) => {
   const sampler = new Sampler(1, () => 10, seeded(1).unit);
   t.is(taken(sampler, 1_000), 10);
   sampler.second();
-  t.is(taken(sampler, 1_000), 10);
+  t.is(taken(sampler, 10_000), 10);
+});
+
+test('under load, samples are spread over the whole second', (t) => {
+  const sampler = new Sampler(1, () => 10, seeded(1).unit);
+  let inSecondHalf = 0;
+  for (let second = 0; second < 100; second += 1) {
+    taken(sampler, 500);
+    inSecondHalf += taken(sampler, 500);
+    sampler.second();
+  }
+  t.true(inSecondHalf > 300, `${inSecondHalf}`);
 });
 
 test('the per-node sampling cap shrinks with cluster size but stays positive', (t) => {
@@ -29,6 +40,8 @@ test('the per-node sampling cap shrinks with cluster size but stays positive', (
   const sampler = new Sampler(1, () => samplesPerSecond(nodes), seeded(1).unit);
   const takenAmong = (count: number): number => {
     nodes = count;
+    // An idle second restores the configured share.
+    sampler.second();
     sampler.second();
     return taken(sampler, 1_000);
   };

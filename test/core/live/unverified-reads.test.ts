@@ -13,11 +13,11 @@ const HELD = { accepted: NO_VERSION, version: NO_VERSION, weak: false, isAbsent:
 
 function logWithRepliesFrom(nodes: readonly string[]): CounterfactualLog {
   const actual = { level: 'ONE', begunAt: 0, held: HELD } as const;
-  const read = new CounterfactualRead({ self: 'n1', homes: HOMES, begunAt: 0, actual });
+  const read = new CounterfactualRead({ self: 'n1', homes: HOMES, begunAt: 0 });
   for (const node of nodes) read.onHeld(node, HELD, 1);
   const log = new CounterfactualLog(() => 0.5);
   log.addRead(
-    read.observe(),
+    read.observe(actual),
     HOMES.map((node) => ({ node, there: 1, back: 1 })),
     0,
   );

@@ -126,3 +126,30 @@ test('predicted staleness is reported with the staleness measured on the same re
   const { staleness } = next(cluster, 'n1');
   t.deepEqual(at(staleness, 'ONE'), { level: 'ONE', reads: 1, predicted: 0, measured: 0, calibrationError: 0 });
 });
+
+function distantNodes(): { cluster: TestCluster; key: string } {
+  const cluster = new TestCluster({ counterfactualShare: 1 });
+  const key = cluster.key('n1');
+  cluster.written('n1', key, 'old', 'ALL');
+  cluster.network.delayMs = () => 80;
+  cluster.timeline.advance(30_000);
+  return { cluster, key };
+}
+
+test('a sampled quorum read reports what a read at ONE would have missed when the read began', (t) => {
+  const { cluster, key } = distantNodes();
+  cluster.written('n1', key, 'new', 'ONE');
+  cluster.timeline.advance(10);
+  cluster.value(cluster.get('n3', key, { level: 'QUORUM' }));
+  t.like(at(next(cluster, 'n3').counterfactual.levels, 'ONE').reads, { answered: 1, stale: 1 });
+});
+
+test('a stale read of a hot key is detected although many writes follow before the writer is queried', (t) => {
+  const { cluster, key } = distantNodes();
+  for (let index = 0; index < 100; index += 1) {
+    cluster.written('n1', key, `value ${index}`, 'ONE');
+    cluster.timeline.advance(4);
+    if (index === 50) cluster.value(cluster.get('n3', key, { level: 'ONE' }));
+  }
+  t.like(at(next(cluster, 'n3').counterfactual.levels, 'ONE').reads, { answered: 1, stale: 1 });
+});

@@ -121,3 +121,19 @@ test('subscribers are notified when the node stops', async (t) => {
   await node.stop();
   t.is(ended, 1);
 });
+
+test('a retried write that one replica forwards to another counts as one write and one retry', (t) => {
+  const cluster = new TestCluster();
+  const watchers = [watched(cluster, 'n2'), watched(cluster, 'n1')];
+  cluster.mutated(cluster.put('n2', cluster.key('n1'), 'v', { isRetry: true }));
+  cluster.timeline.advance(1_000);
+  t.is(cluster.of('n2').node.stats().forwarded, 1);
+  t.like(
+    watchers.map(({ samples }) => samples[0]!.levels[1]),
+    [
+      { writes: { count: 1 }, retries: 1 },
+      { writes: { count: 0 }, retries: 0 },
+    ],
+  );
+  t.false(cluster.network.traffic.some(({ frame }) => JSON.stringify(frame).includes('isRetry')));
+});

@@ -40,3 +40,21 @@ test('the local read fast path requires read permission and is disabled by rate 
   const limited = new LimitedKv(guarded, systemClock, { ratePerSecond: 1_000, burst: 1_000 });
   t.is(limited.tryLocalRead(read, as(ALL)), undefined, 'the rate limiter must count every read');
 });
+
+test('the local read fast path measures its latency once per event loop iteration', (t) => {
+  const cluster = new TestCluster({ policy: 'PC/EL' });
+  const { node, clock } = cluster.of('n1');
+  const read = readOf(cluster.key('n1'));
+  cluster.written('n1', read.key, 'v');
+  let nowMs = clock.monotonicMs();
+  const microsWithClockStep = (stepMs: number): number => {
+    clock.monotonicMs = () => (nowMs += stepMs);
+    return node.tryLocalRead(read)!.serverMicros;
+  };
+  const first = microsWithClockStep(0.125);
+  t.true(first >= 125);
+  t.is(microsWithClockStep(0.25), first);
+  cluster.timeline.turn();
+  t.is(microsWithClockStep(0.25), 2 * first);
+  t.true(node.stats().requests.find(({ operation, level }) => operation === 'get' && level === 'ONE')!.secondsSum > 0);
+});

@@ -59,6 +59,7 @@ const ACQUIRE = 1 << 20;
 const RELEASE = 1 << 21;
 const OBSERVE = ACQUIRE | RELEASE;
 const RESERVATION_BITS = ACQUIRE | RELEASE;
+const RETRY = 1 << 22;
 const CLIENT_ID_LENGTH_MAX = 64;
 
 const FORMS: readonly Form[] = ['consensus', 'blind', 'latency'];
@@ -85,7 +86,7 @@ class SparseColumns {
 
 export function writeRequests(writer: FrameWriter, requests: readonly Request[]): void {
   const sparse = new SparseColumns();
-  const bits = requests.map((request) => gather(request, sparse));
+  const bits = requests.map((request) => gather(request, sparse) | (request.isRetry === true ? RETRY : 0));
   writeUints(writer, bits);
   const keys = requests.map((request) => (isRangeRequest(request) ? request.from : request.key));
   writeTexts(writer, keys);
@@ -113,7 +114,7 @@ export function writeRequests(writer: FrameWriter, requests: readonly Request[])
  * that an invalid one fails only its own request.
  */
 export function readRequests(reader: FrameReader, count: number): Request[] {
-  const bits = readUints(reader, count, KNOWN_BITS | RESERVATION_BITS);
+  const bits = readUints(reader, count, KNOWN_BITS | RESERVATION_BITS | RETRY);
   const keys = readTexts(reader, count);
   const timeouts = readUints(reader, count);
   const columns = new RequestColumns(reader, countBits(bits));
@@ -122,6 +123,7 @@ export function readRequests(reader: FrameReader, count: number): Request[] {
     const request = columns.next(bits[i]!, keys[i]!, timeouts[i]!);
     requests[i] =
       (bits[i]! & RESERVATION_BITS) === 0 ? request : { ...request, reservation: columns.reservation(bits[i]!) };
+    if ((bits[i]! & RETRY) !== 0) requests[i] = { ...requests[i]!, isRetry: true };
   }
   return requests;
 }
@@ -211,7 +213,7 @@ function countBits(bits: readonly number[]): Counts {
   };
   for (const word of bits) {
     const kind = word & KIND_BITS;
-    if ((word & ~usedBits(word)) !== 0)
+    if ((word & ~(usedBits(word) | RETRY)) !== 0)
       throw new CodecError(`the request's flag bits 0x${word.toString(16)} contradict each other`);
     if ((word & RESERVATION_BITS) !== 0) counts.names += 1;
     if (kind === LIST) counts.lists += 1;

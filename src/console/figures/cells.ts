@@ -1,0 +1,82 @@
+/** Formats the cells of the level table. */
+import type { ExpectedGuarantee, LevelMetrics, Percentiles } from '../api.js';
+import { milliseconds, percent, plural } from '../page/format.js';
+import type { Figure } from './figure-types.js';
+import type { StaleShare } from './stale-share.js';
+
+export const NO_FIGURE: Figure = { text: '–', remark: '' };
+/** With more unverified reads than this, the sample gives no useful upper bound. */
+const UNVERIFIED_SHARE_MAX = 0.1;
+
+export function estimated(figure: Figure | undefined): Figure | undefined {
+  return figure?.value === undefined ? figure : { ...figure, text: `est. ${figure.text}`, isEstimate: true };
+}
+
+export function unknown(remark: string): Figure {
+  return { text: 'unknown', remark };
+}
+
+export function rateText({ perSecond = 0, scansPerSecond = 0 }: LevelMetrics): string {
+  const text = (rate: number): string => rate.toLocaleString('en', { maximumFractionDigits: rate < 10 ? 1 : 0 });
+  return `${text(perSecond)} calls/s${scansPerSecond > 0 ? `, ${text(scansPerSecond)} scan pages/s` : ''}`;
+}
+
+export function latencyCell({ p50Ms, p99Ms }: Percentiles = {}): Figure | undefined {
+  if (p50Ms === undefined) return undefined;
+  return { text: milliseconds(p50Ms), remark: `p99 ${milliseconds(p99Ms)}`, value: p50Ms, p99: p99Ms };
+}
+
+export function sampledStaleCell(estimate: StaleShare | undefined): Figure | undefined {
+  if (estimate === undefined) return undefined;
+  const { sampled, share, unverifiedShare, low, high } = estimate;
+  const [from, to] = [bound(low, Math.floor), bound(high, Math.ceil)];
+  if (unverifiedShare > UNVERIFIED_SHARE_MAX) {
+    const remark = 'a replica did not reply';
+    return from === 0 ? unknown(remark) : { text: `above ${from} %`, remark, value: low };
+  }
+  if (share === 0) return { text: `below ${to} %`, remark: `0 of ${sampled} sampled`, value: 0 };
+  if (share === 1) return { text: `above ${from} %`, remark: `${sampled} of ${sampled} sampled`, value: 1 };
+  return { text: percent(share), remark: `${from}–${to} %, n = ${sampled}`, value: share };
+}
+
+/** The demo clients check every read, so their figure has no sampling error. */
+export function countedStaleCell({ reads, stale }: LevelMetrics): Figure | undefined {
+  if (reads === 0) return undefined;
+  const value = stale / reads;
+  return { text: stale === 0 ? 'none' : percent(value), remark: `${stale} of ${plural(reads, 'read')}`, value };
+}
+
+export function successCell({ answered, failed, errors }: LevelMetrics): Figure | undefined {
+  const [code = ''] = Object.entries(errors).sort(([, a], [, b]) => b - a)[0] ?? [];
+  const remark =
+    failed === 0 ? plural(answered, 'call') : `${failed} failed: ${code.toLowerCase().replaceAll('_', ' ')}`;
+  return shareCell(answered, answered + failed, remark);
+}
+
+export function shareCell(part: number, total: number, remark: string): Figure | undefined {
+  return total === 0 ? undefined : { text: percent(part / total), remark, value: part / total };
+}
+
+export function linearizableCell(metrics: LevelMetrics, expected: ExpectedGuarantee['guarantee']): Figure {
+  const { answered, guarantees } = metrics;
+  if (answered === 0) return NO_FIGURE;
+  const receipts = Object.values(guarantees).reduce((sum, count) => sum + count, 0);
+  const remark = weakerGuarantees(metrics, expected);
+  return shareCell(guarantees.linearizable ?? 0, receipts, remark) ?? unknown('not reported');
+}
+
+function weakerGuarantees(
+  { answered, degraded, afterLatencyWrites = 0, guarantees }: LevelMetrics,
+  expected: string,
+): string {
+  if (degraded > 0) return `${percent(degraded / answered)} degraded`;
+  const others = (['quorum', 'eventual'] as const).filter((name) => (guarantees[name] ?? 0) > 0).join(', ');
+  if (others === expected) return `${expected}, as expected`;
+  if (afterLatencyWrites > 0) return 'others: quorum (last written at ONE)';
+  return others === '' ? '' : `others: ${others}`;
+}
+
+/** Converts the end of an interval to a percentage. Rounding must widen the interval. */
+function bound(share: number, round: (value: number) => number): number {
+  return share < 0.1 ? round(share * 1_000) / 10 : round(share * 100);
+}

@@ -1,0 +1,36 @@
+/** Summarizes the level table in one sentence. The sentence quotes the cells, so it cannot contradict them. */
+import { LEVELS, type Level } from '../../core/level.js';
+import type { LevelFigures, SideFigures } from './figure-types.js';
+
+export function headlineOf(sides: readonly SideFigures[], measuredAt: 'node' | 'client'): string {
+  if (sides.length > 1) return partitionHeadline(sides);
+  const side = sides[0]!;
+  const { readLatency: one, stale } = rowAt(side, 'ONE');
+  const { readLatency: quorum } = rowAt(side, 'QUORUM');
+  if (one.value === undefined) return withoutReadsAtOne(side);
+  const place = one.isEstimate === true ? 'node' : measuredAt;
+  const comparison = quorum.value === undefined ? '' : `, against ${quorum.text} at QUORUM`;
+  const cost = stale.value === undefined ? 'their staleness is unknown' : `${stale.text} are stale`;
+  const evidence = stale.remark === '' ? '' : ` (${stale.remark})`;
+  return `Reads at ONE take ${one.text} at the ${place}${comparison}; ${cost}${evidence}.`;
+}
+
+function withoutReadsAtOne({ nodes, levels }: SideFigures): string {
+  if (nodes.length === 0) return 'No node is reporting statistics.';
+  const used = levels.filter(({ success }) => success.value !== undefined && success.isEstimate !== true);
+  if (used.length === 0) return 'There are no calls to compare. Run your application or the demo load.';
+  return `Calls that succeed: ${used.map(({ level, success }) => `${success.text} at ${level}`).join(', ')}.`;
+}
+
+function partitionHeadline(sides: readonly SideFigures[]): string {
+  for (const level of ['QUORUM', 'ONE', 'ALL'] as const) {
+    const used = sides.filter((side) => rowAt(side, level).success.value !== undefined);
+    const shares = used.map((side) => `${rowAt(side, level).success.text} on side ${side.name}`);
+    if (used.length > 0) return `The cluster is partitioned. Calls that succeed at ${level}: ${shares.join(', ')}.`;
+  }
+  return 'The cluster is partitioned, and no side is receiving calls.';
+}
+
+function rowAt({ levels }: SideFigures, level: Level): LevelFigures {
+  return levels[LEVELS.indexOf(level)]!;
+}
