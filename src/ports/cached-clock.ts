@@ -37,6 +37,10 @@ export class CachedClock implements Clock {
     return this.monotonicMs();
   }
 
+  refresh(): void {
+    this.#usesLeft = 0;
+  }
+
   setTimer(delayMs: number, run: () => void): Timer {
     return this.clock.setTimer(delayMs, run);
   }

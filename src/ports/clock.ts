@@ -6,6 +6,8 @@ export interface Clock {
   physicalMicros(): Micros;
   /** Monotonic time in fractional milliseconds, with an arbitrary origin. */
   monotonicMs(): number;
+  /** Discards a cached reading, if the clock keeps one. Needed to time synchronous work. */
+  refresh?(): void;
   setTimer(delayMs: number, run: () => void): Timer;
   /** Runs the callback after pending I/O, like setImmediate. Used to flush batches. */
   defer(run: () => void): void;

@@ -50,7 +50,8 @@ function readPage(page: Page): Promise<Reading> {
 }
 
 function readTop(top: RunningCli): Reading {
-  const { scope, sides } = (JSON.parse(top.out.split('\n').at(-2)!) as { figures: LevelTable }).figures;
+  const line = Buffer.from(top.out.split('\n').at(-2)!, 'latin1').toString();
+  const { scope, sides } = (JSON.parse(line) as { figures: LevelTable }).figures;
   const rows = sides.flatMap(({ nodes, levels }) =>
     levels.map(({ level, rate, stale, success }) => ({
       side: nodes.join(' '),
@@ -154,6 +155,8 @@ withBrowser('the figures and the key list agree with the application in a health
   ]);
   await expectAgreement(application, 'n1 n2 n3');
   await page.locator('#key-page', { hasText: '9 keys' }).waitFor();
+  const db = await cluster.connect({ timeoutMs: 30_000 });
+  t.true((await db.get('healthy/QUORUM/0', { level: 'ONE' })).receipt.serverMs > 0);
 });
 
 withBrowser('the stale share agrees with an application that mostly reads far from its writer', async (t) => {

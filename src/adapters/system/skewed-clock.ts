@@ -40,6 +40,10 @@ export class SkewedClock implements Clock {
     return this.real.setTimer(delayMs, run);
   }
 
+  refresh(): void {
+    this.real.refresh?.();
+  }
+
   defer(run: () => void): void {
     this.real.defer(run);
   }

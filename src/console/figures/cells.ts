@@ -18,7 +18,7 @@ export function unknown(remark: string): Figure {
 
 export function rateText({ perSecond = 0, scansPerSecond = 0 }: LevelMetrics): string {
   const text = (rate: number): string => rate.toLocaleString('en', { maximumFractionDigits: rate < 10 ? 1 : 0 });
-  return `${text(perSecond)} calls/s${scansPerSecond > 0 ? `, ${text(scansPerSecond)} scan pages/s` : ''}`;
+  return `${text(perSecond)} calls/s${scansPerSecond > 0 ? `, ${text(scansPerSecond)} scans/s` : ''}`;
 }
 
 export function latencyCell({ p50Ms, p99Ms }: Percentiles = {}): Figure | undefined {

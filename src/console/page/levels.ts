@@ -89,7 +89,7 @@ class Row {
   show(figures: LevelFigures, replicas: number): void {
     const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[figures.level];
     setText(this.#copies, `${needed} of ${replicas} copies`);
-    setText(this.#rate, figures.rate);
+    setText(this.#rate, figures.rate.replace(', ', '\n'));
     for (const [index, { name }] of COLUMNS.entries()) this.#meters[index]!.show(figures[name]);
   }
 }

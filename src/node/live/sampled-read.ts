@@ -61,6 +61,7 @@ export class SampledRead implements ReplySink {
     const key = this.#key;
     replica.durable(key, ({ accepted, state }) => {
       this.#own = this.#held(accepted, state);
+      this.#context.clock.refresh?.();
       this.read.onHeld(self.node, this.#own, this.#elapsedMs());
       const asked = this.#others.filter((id) => links.canSend(id));
       links.request(asked, { kind: 'read', key, known: accepted }, this, HELD);

@@ -114,6 +114,7 @@ export class Coordinator {
       rounds: 0,
       degraded: level !== 'ONE',
     });
+    clock.refresh?.();
     pending.answer(valueReply(request, { accepted, state, expired }, receipt, serverMicros(clock, startedMs)));
   }
 

@@ -20,7 +20,7 @@ export class LocalReadFastPath {
   readonly #receipts = new Map<readonly string[], ReceiptShape>();
   /**
    * The duration of the first read in this event loop iteration. The other reads of its frame report the same time,
-   * which saves two clock readings each.
+   * which saves a clock reading each.
    */
   #measuredMicros: number | undefined;
   readonly #forgetMeasurement = (): void => {
@@ -63,6 +63,7 @@ export class LocalReadFastPath {
 
   #measure(startedMs: number): number {
     const { clock } = this.context;
+    clock.refresh?.();
     this.#measuredMicros = Math.ceil((clock.monotonicMs() - startedMs) * 1_000);
     clock.defer(this.#forgetMeasurement);
     return this.#measuredMicros;
