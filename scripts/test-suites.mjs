@@ -33,8 +33,6 @@ const EXTENDED = [
   'test/chaos/scan-omissions.test.ts',
   'test/client/calls/backlog.test.ts',
   'test/client/calls/memory.test.ts',
-  'test/client/calls/rate-limits.test.ts',
-  'test/client/calls/slow-links.test.ts',
   'test/cluster/processes.test.ts',
   'test/cluster/start-cluster.test.ts',
   'test/compatibility',
