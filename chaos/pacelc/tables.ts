@@ -56,7 +56,7 @@ export function claimText({ claimed }: Cell): string {
 export function heldText({ verdict, looksLinearizable, claimed, side, staleShare, lostKeys }: Cell): string {
   if (verdict !== 'invalid' && looksLinearizable === null) return 'nothing to check';
   const missedWrites = (staleShare ?? 0) > 0 || lostKeys > 0;
-  const claimsOverlap = claimed.linearizable > 0 || claimed.quorum > 0;
+  const claimsOverlap = claimed.linearizable + claimed.quorum > 0;
   if (verdict === 'valid' && side !== 'all' && claimsOverlap && missedWrites) return 'this side only';
   const said = verdict === 'valid' ? 'yes' : verdict === 'invalid' ? 'NO' : 'undecided';
   const claimsLess = claimed.quorum > 0 || claimed.eventual > 0;

@@ -44,7 +44,7 @@ async function* extractFiles(input: Readable): AsyncGenerator<BackupFile, void, 
   const end = new EndMarker();
   input.on('data', (bytes: Uint8Array) => end.add(bytes));
   input.on('error', (error) => archive.destroy(error));
-  input.pipe(archive as unknown as NodeJS.WritableStream);
+  input.pipe(archive);
   try {
     for await (const entry of archive) {
       if (end.isFound) return;

@@ -93,11 +93,9 @@ class DocumentVisitor implements JSONVisitor {
   onError = (_code: number, offset: number, _length: number, line: number): never => {
     // The parser reports a keyword and the stray characters after it, as in `true;`, as one token.
     const word = this.#wordAt(offset);
-    if (/^(?:true|false|null)$/.test(word) && this.#expectsValue) {
-      this.#endValue(line + 1);
-      offset += word.length;
-    }
-    const next = this.text.charAt(offset);
+    const isKeyword = /^(?:true|false|null)$/.test(word) && this.#expectsValue;
+    if (isKeyword) this.#endValue(line + 1);
+    const next = this.text.charAt(isKeyword ? offset + word.length : offset);
     const hint = CHARACTER_HINTS.find(([pattern]) => pattern.test(next));
     if (hint !== undefined) throw new JsonProblem(line + 1, hint[1]);
     const closer = this.#open.at(-1)?.closer;
