@@ -2,7 +2,7 @@
 import type { ExpectedGuarantee, LevelMetrics, Percentiles } from '../api.js';
 import { milliseconds, percent, plural } from '../page/format.js';
 import type { Figure } from './figure-types.js';
-import type { StaleShare } from './stale-share.js';
+import { estimateStaleShare, type StaleShare } from './stale-share.js';
 
 export const NO_FIGURE: Figure = { text: '–', remark: '' };
 /** With more unverified reads than this, the sample gives no useful upper bound. */
@@ -39,11 +39,12 @@ export function sampledStaleCell(estimate: StaleShare | undefined): Figure | und
   return { text: percent(share), remark: `${from}–${to} %, n = ${sampled}`, value: share };
 }
 
-/** The demo clients check every read, so their figure has no sampling error. */
+/** The demo clients check every read, so their figure needs no interval. A count of 0 still gives only a bound. */
 export function countedStaleCell({ reads, stale }: LevelMetrics): Figure | undefined {
-  if (reads === 0) return undefined;
-  const value = stale / reads;
-  return { text: stale === 0 ? 'none' : percent(value), remark: `${stale} of ${plural(reads, 'read')}`, value };
+  const remark = `${stale} of ${plural(reads, 'read')}`;
+  if (stale > 0) return shareCell(stale, reads, remark);
+  const cell = sampledStaleCell(estimateStaleShare([{ served: reads, sampled: reads, stale, unverified: 0 }]));
+  return cell && { ...cell, remark };
 }
 
 export function successCell({ answered, failed, errors }: LevelMetrics): Figure | undefined {

@@ -64,25 +64,25 @@ function perSide(
 
 function rowOf(source: TableSource, level: Level, metrics: LevelMetrics, stale: Figure | undefined): LevelFigures {
   const { policy, counterfactual } = source.live;
-  const estimates = metrics.answered === 0 && metrics.failed > 0 ? undefined : estimatesOf(source, level);
+  const estimates: Estimates = metrics.answered === 0 && metrics.failed > 0 ? {} : estimatesOf(source, level);
   const readLatency = latencyCell(metrics.readLatency);
   const unsampled = unknown(counterfactual.share === 0 ? 'sampling is off' : 'no read sampled');
   return {
     level,
     rate: rateText(metrics),
-    readLatency: readLatency ?? estimates?.readLatency ?? NO_FIGURE,
-    writeLatency: latencyCell(metrics.writeLatency) ?? estimates?.writeLatency ?? NO_FIGURE,
-    stale: stale ?? estimates?.stale ?? (readLatency === undefined ? NO_FIGURE : unsampled),
-    success: successCell(metrics) ?? estimates?.success ?? NO_FIGURE,
+    readLatency: readLatency ?? estimates.readLatency ?? NO_FIGURE,
+    writeLatency: latencyCell(metrics.writeLatency) ?? estimates.writeLatency ?? NO_FIGURE,
+    stale: stale ?? estimates.stale ?? (readLatency === undefined ? NO_FIGURE : unsampled),
+    success: successCell(metrics) ?? estimates.success ?? NO_FIGURE,
     linearizable: linearizableCell(metrics, expectedGuarantee(level, policy?.policy ?? 'PC/EC')),
   };
 }
 
-type Estimates = Record<'readLatency' | 'writeLatency' | 'stale' | 'success', Figure | undefined>;
+type Estimates = Partial<Record<'readLatency' | 'writeLatency' | 'stale' | 'success', Figure | undefined>>;
 
 /** There are no estimates while a node is unreachable: the samples may predate the fault, and ignore the policy. */
-function estimatesOf({ live, traffic }: TableSource, level: Level): Estimates | undefined {
-  if (traffic.sides.length > 1 || live.links.some(({ state }) => state !== 'alive')) return undefined;
+function estimatesOf({ live, traffic }: TableSource, level: Level): Estimates {
+  if (traffic.sides.length > 1 || live.links.some(({ state }) => state !== 'alive')) return {};
   const { reads, writes } = live.counterfactual.levels[LEVELS.indexOf(level)]!;
   const atNode = (figure: Figure | undefined): Figure | undefined => figure && { ...figure, remark: 'at the node' };
   const [answered, asked] = [reads.answered + writes.answered, reads.asked + writes.asked];

@@ -72,9 +72,8 @@ export class KeyList {
     const focusedKey = this.#rows.querySelector(':focus')?.textContent;
     this.#items = items;
     this.#rows.replaceChildren(...items.map((item) => this.#rowOf(item)));
-    this.#rows
-      .querySelectorAll('button')
-      [items.findIndex(({ key }) => key === focusedKey)]?.focus({ preventScroll: true });
+    const index = items.findIndex(({ key }) => key === focusedKey);
+    this.#rows.querySelectorAll('button')[index]?.focus({ preventScroll: true });
   }
 
   #rowOf({ key, preview }: KeyRow): HTMLElement {
