@@ -3,7 +3,7 @@ import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { Guarantee } from '../core/receipt.js';
-import type { LevelTable } from './figures/figure-types.js';
+import type { LevelTable } from './figure-types.js';
 
 /**
  * A node's state as displayed.

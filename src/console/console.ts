@@ -8,7 +8,7 @@ import { ClusterMonitor } from './cluster-monitor.js';
 import { Controls } from './controls.js';
 import { EventFeed } from './event-feed.js';
 import { demoTable, trafficTable } from './figures/level-table.js';
-import { sidesOf } from './figures/partition-sides.js';
+import { sidesOf } from './partition-sides.js';
 import { LevelStats, counterfactualViewOf } from './level-stats.js';
 import { perLevel } from '../core/level.js';
 import { LoadGenerator } from './load-generator.js';

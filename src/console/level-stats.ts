@@ -3,7 +3,7 @@ import type { ClusterLive } from '../core/live/cluster-stats.js';
 import { sumCounts } from '../core/live/sum-counts.js';
 import { LEVELS, perLevel, type Level } from '../core/level.js';
 import type { PerLevel, CounterfactualView, LevelMetrics, Percentiles, SecondView } from './api.js';
-import { splitBySide, type Sides } from './figures/partition-sides.js';
+import { splitBySide, type Sides } from './partition-sides.js';
 import type { ErrorCode } from '../core/errors.js';
 import type { Guarantee, Receipt } from '../core/receipt.js';
 

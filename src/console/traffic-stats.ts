@@ -5,8 +5,8 @@ import { mergedLevels, mergedTraffic } from '../core/live/cluster-stats.js';
 import type { LevelSample, LiveSample } from '../core/live/live-sample.js';
 import { incompleteReads, trafficIn } from '../core/live/unverified-reads.js';
 import type { LevelMetrics, PerLevel, SecondView } from './api.js';
-import { splitBySide, type Sides } from './figures/partition-sides.js';
-import { estimateStaleShare, type StaleShare } from './figures/stale-share.js';
+import { splitBySide, type Sides } from './partition-sides.js';
+import { estimateStaleShare, type StaleShare } from './stale-share.js';
 import { HISTORY_SECONDS, SUMMARY_SECONDS } from './level-stats.js';
 
 /** The nodes' timers are not aligned with the console's, so a chart point covers two seconds to include every node. */

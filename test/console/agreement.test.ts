@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import type { Browser, Page } from 'playwright-core';
 import { startChaosCluster, type ChaosCluster } from '../../chaos/index.js';
-import type { LevelTable } from '../../src/console/figures/figure-types.js';
+import type { LevelTable } from '../../src/console/figure-types.js';
 import { RunningCli } from '../integration/cli/run-cli.js';
 import { hasBrowser, launchBrowser } from './browser.js';
 import { MeasuringApplication, type CompletedCall } from './measuring-application.js';

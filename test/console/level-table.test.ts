@@ -1,8 +1,8 @@
 import test from 'ava';
 import { sampledStaleCell } from '../../src/console/figures/cells.js';
 import { trafficTable } from '../../src/console/figures/level-table.js';
-import { sidesOf } from '../../src/console/figures/partition-sides.js';
-import { estimateStaleShare, type Stratum } from '../../src/console/figures/stale-share.js';
+import { sidesOf } from '../../src/console/partition-sides.js';
+import { estimateStaleShare, type Stratum } from '../../src/console/stale-share.js';
 import { TrafficStats } from '../../src/console/traffic-stats.js';
 import { clusterLive } from '../../src/core/live/cluster-stats.js';
 import type { LiveSample } from '../../src/core/live/live-sample.js';

@@ -3,7 +3,7 @@ import { waitUntil } from '../../../cluster/processes/wait.js';
 import { ClusterWatch, type ClusterWatchOptions } from '../../adapters/grpc/admin/cluster-watch.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { trafficTable } from '../../console/figures/level-table.js';
-import { sidesOf } from '../../console/figures/partition-sides.js';
+import { sidesOf } from '../../console/partition-sides.js';
 import { TrafficStats } from '../../console/traffic-stats.js';
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
 import { retryableRefusal } from '../../core/errors.js';

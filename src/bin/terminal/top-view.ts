@@ -1,5 +1,5 @@
 /** Renders the `fulcrum top` screen as lines of text. */
-import type { Figure, LevelTable } from '../../console/figures/figure-types.js';
+import type { Figure, LevelTable } from '../../console/figure-types.js';
 import { milliseconds as latencyText } from '../../console/page/format.js';
 import type { ClusterLive } from '../../core/live/cluster-stats.js';
 import type { CounterfactualReads, Latency, LevelSample, ReadTraffic, Traffic } from '../../core/live/live-sample.js';

@@ -1,8 +1,8 @@
 /** Formats the cells of the level table. */
 import type { ExpectedGuarantee, LevelMetrics, Percentiles } from '../api.js';
 import { milliseconds, percent, plural } from '../page/format.js';
-import type { Figure } from './figure-types.js';
-import { estimateStaleShare, type StaleShare } from './stale-share.js';
+import type { Figure } from '../figure-types.js';
+import { estimateStaleShare, type StaleShare } from '../stale-share.js';
 
 export const NO_FIGURE: Figure = { text: '–', remark: '' };
 /** With more unverified reads than this, the sample gives no useful upper bound. */

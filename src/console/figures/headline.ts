@@ -1,6 +1,6 @@
 /** Summarizes the level table in one sentence. The sentence quotes the cells, so it cannot contradict them. */
 import { LEVELS, type Level } from '../../core/level.js';
-import type { LevelFigures, SideFigures } from './figure-types.js';
+import type { LevelFigures, SideFigures } from '../figure-types.js';
 
 export function headlineOf(sides: readonly SideFigures[], measuredAt: 'node' | 'client'): string {
   if (sides.length > 1) return partitionHeadline(sides);

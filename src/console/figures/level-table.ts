@@ -18,7 +18,7 @@ import {
   successCell,
   unknown,
 } from './cells.js';
-import type { Figure, LevelFigures, LevelTable, SideFigures } from './figure-types.js';
+import type { Figure, LevelFigures, LevelTable, SideFigures } from '../figure-types.js';
 import { headlineOf } from './headline.js';
 
 interface TableSource {

@@ -1,7 +1,7 @@
 /** Table that compares the consistency levels by latency, staleness and success rate, on shared axes. */
 import type { Level } from '../../core/level.js';
 import type { ConsoleView, CounterfactualView, ExpectedGuarantee, LevelMetrics, PerLevel } from '../api.js';
-import type { LevelFigures, SideFigures } from '../figures/figure-types.js';
+import type { LevelFigures, SideFigures } from '../figure-types.js';
 import { byId, el, setChildren, setText } from './dom.js';
 import { milliseconds, percent, plural } from './format.js';
 import { latencyPosition, Meter } from './meter.js';

@@ -1,4 +1,4 @@
-import type { Figure } from '../figures/figure-types.js';
+import type { Figure } from '../figure-types.js';
 import { el, set, setText } from './dom.js';
 
 /** The latency axis is logarithmic. */

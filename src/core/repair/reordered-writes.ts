@@ -14,7 +14,7 @@ interface BasedWrite {
   readonly isLww: boolean;
 }
 
-export interface PossibleConflict {
+interface PossibleConflict {
   /** The name of the ledger entry. */
   readonly name: string;
   readonly loser: Ballot;

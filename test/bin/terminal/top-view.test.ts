@@ -1,7 +1,7 @@
 import test from 'ava';
 import { topView } from '../../../src/bin/terminal/top-view.js';
 import { trafficTable } from '../../../src/console/figures/level-table.js';
-import { sidesOf } from '../../../src/console/figures/partition-sides.js';
+import { sidesOf } from '../../../src/console/partition-sides.js';
 import { TrafficStats } from '../../../src/console/traffic-stats.js';
 import { clusterLive } from '../../../src/core/live/cluster-stats.js';
 import { sampleOf } from '../../adapters/grpc/admin/fake-live.js';

@@ -1,6 +1,6 @@
 /** Finds the sides of a partition from the nodes' own reports, so that it need not be an injected fault. */
-import type { ClusterLive } from '../../core/live/cluster-stats.js';
-import type { LevelMetrics, PerLevel, SecondView } from '../api.js';
+import type { ClusterLive } from '../core/live/cluster-stats.js';
+import type { LevelMetrics, PerLevel, SecondView } from './api.js';
 
 export type Sides = readonly (readonly string[])[];
 

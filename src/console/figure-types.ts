@@ -1,5 +1,5 @@
 /** The table of consistency levels, ready for display. The page and `fulcrum top` only lay it out. */
-import type { Level } from '../../core/level.js';
+import type { Level } from '../core/level.js';
 
 /** One table cell. */
 export interface Figure {
