@@ -40,9 +40,9 @@ export class BenchCluster implements AsyncDisposable {
   static async start({ nodes, replicas, policy, counterfactuals }: StartClusterOptions): Promise<BenchCluster> {
     const cluster = await startCluster({ nodes, replicas, policy, counterfactuals });
     try {
-      const parts = { transport: new GrpcPipeTransport(), clock: systemClock };
+      const deps = { transport: new GrpcPipeTransport(), clock: systemClock };
       const self = { node: 'bench-echo', incarnation: systemRandom.hex64() };
-      const echo = await EchoClient.open(cluster.addresses, { ...parts, client: self });
+      const echo = await EchoClient.open(cluster.addresses, { ...deps, client: self });
       return new BenchCluster(cluster, await cluster.connect({ name: 'bench' }), echo);
     } catch (error) {
       await cluster.stop();

@@ -4,7 +4,7 @@
  */
 import { Command, InvalidArgumentError } from 'commander';
 import { startCassandra } from '../chaos/cassandra/cassandra-cluster.js';
-import { loadKeys, numberedKey, type Fate } from '../chaos/cassandra/bulk-load.js';
+import { loadKeys, numberedKey, type KeyState } from '../chaos/cassandra/bulk-load.js';
 import { initKeyspace } from '../src/adapters/cassandra/keyspace-init.js';
 import { sweepKeyspace } from '../src/adapters/cassandra/maintenance.js';
 import { connect } from '../src/index.js';
@@ -25,15 +25,15 @@ function parseKeys(text: string): number {
 }
 
 /** The first half is dead, like the head of a queue. In the second half, every fifth key is live. */
-function fateOf(at: number): Fate {
+function keyStateOf(at: number): KeyState {
   if (at >= keys / 2 && at % 5 === 0) return 'live';
   return at % 2 === 0 ? 'deleted' : 'expired';
 }
 
-let notedMs = 0;
+let loggedMs = 0;
 function note(line: string): void {
-  if (performance.now() - notedMs < 5_000) return;
-  notedMs = performance.now();
+  if (performance.now() - loggedMs < 5_000) return;
+  loggedMs = performance.now();
   process.stderr.write(`${line}\n`);
 }
 
@@ -56,7 +56,7 @@ async function pageMs(url: string): Promise<number> {
 /** Scans everything, and throws unless the scan returns exactly the live keys in order. */
 async function scanAll(url: string): Promise<{ live: number; firstItemMs: number }> {
   await using db = await connect({ url, level: 'QUORUM', timeoutMs: 30_000 });
-  const expected = Array.from({ length: keys }, (_, at) => at).filter((at) => fateOf(at) === 'live');
+  const expected = Array.from({ length: keys }, (_, at) => at).filter((at) => keyStateOf(at) === 'live');
   const [, firstItemMs] = await timed(() => db.scan({ limit: 1 })[Symbol.asyncIterator]().next());
   let live = 0;
   for await (const { key } of db.scan()) {
@@ -71,10 +71,10 @@ const cluster = await startCassandra(1);
 try {
   const url = `cassandra://${cluster.addresses[0]}/churn`;
   await initKeyspace(url, { copies: 1 });
-  const [, loadMs] = await timed(() => loadKeys(url, keys, fateOf, (done) => note(`loading: ${done} keys`)));
+  const [, loadMs] = await timed(() => loadKeys(url, keys, keyStateOf, (done) => note(`loading: ${done} keys`)));
   const pageBeforeMs = await pageMs(url);
   const [swept, sweepMs] = await timed(() =>
-    sweepKeyspace(url, { tell: ({ phase, done, unit }) => note(`${phase}: ${done} ${unit}`) }),
+    sweepKeyspace(url, { onProgress: ({ phase, done, unit }) => note(`${phase}: ${done} ${unit}`) }),
   );
   const pageAfterMs = await pageMs(url);
   const [scanned, scanMs] = await timed(() => scanAll(url));

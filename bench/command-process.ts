@@ -35,8 +35,8 @@ export class CommandProcess implements AsyncDisposable {
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     const lines = createInterface({ input: child.stdout });
     const first = await Promise.race([once(lines, 'line'), once(child, 'exit').then(() => [])]);
-    const said = JSON.parse((first[0] as string | undefined) ?? '{}') as { address?: string; url?: string };
-    const address = said.address ?? said.url;
+    const output = JSON.parse((first[0] as string | undefined) ?? '{}') as { address?: string; url?: string };
+    const address = output.address ?? output.url;
     if (address === undefined || child.pid === undefined)
       throw new Error(`fulcrum ${command} did not start: ${String(first[0])}`);
     return new CommandProcess(address, child.pid, child);

@@ -19,8 +19,8 @@ export class EchoClient {
   }
 
   /** Connects to every node address. Rejects if any address is unreachable. */
-  static async open(addresses: readonly string[], parts: EchoDeps): Promise<EchoClient> {
-    const client = new EchoClient(addresses.map((address) => new EchoPipe(address, parts)));
+  static async open(addresses: readonly string[], deps: EchoDeps): Promise<EchoClient> {
+    const client = new EchoClient(addresses.map((address) => new EchoPipe(address, deps)));
     try {
       await Promise.all(client.#pipes.map((pipe) => pipe.opening));
     } catch (error) {

@@ -75,10 +75,10 @@ export class ChaosControls {
     if (fault !== undefined) await confirmed(fault);
   }
 
-  /** Removes every Toxiproxy fault (toxic) of this type from the links that `isMeant` selects. */
-  async #clear(type: PlacedToxic['type'], isMeant: (way: Pair) => boolean): Promise<void> {
+  /** Removes every Toxiproxy fault (toxic) of this type from the links that `isSelected` selects. */
+  async #clear(type: PlacedToxic['type'], isSelected: (way: Pair) => boolean): Promise<void> {
     const { network } = this.target;
-    const doomed = (await network.toxics()).filter((toxic) => toxic.type === type && isMeant(toxic));
-    await Promise.all(doomed.map(({ label, from, to }) => network.remove(label, from, to)));
+    const toRemove = (await network.toxics()).filter((toxic) => toxic.type === type && isSelected(toxic));
+    await Promise.all(toRemove.map(({ label, from, to }) => network.remove(label, from, to)));
   }
 }

@@ -103,8 +103,8 @@ export function withVerdict({ reason, ...result }: CheckResult, verdict: Verdict
 }
 
 function overall(verdicts: readonly Verdict[]): Outcome {
-  const said = new Set(verdicts.map(({ verdict }) => verdict));
-  return said.has('invalid') ? 'invalid' : said.has('undecided') ? 'undecided' : 'valid';
+  const verdictKinds = new Set(verdicts.map(({ verdict }) => verdict));
+  return verdictKinds.has('invalid') ? 'invalid' : verdictKinds.has('undecided') ? 'undecided' : 'valid';
 }
 
 function count(operations: readonly Operation[], outcome: Operation['outcome']): number {

@@ -76,8 +76,8 @@ export class HistoryWriter {
     const call = { process, key, kind };
     const session = this.session === undefined ? {} : { session: this.session };
     this.events.push({ type: 'invoke', time: sinceMs, ...call, ...session, ...asked });
-    const end = (type: 'ok' | 'fail' | 'unknown', told: Partial<HistoryEvent>): void => {
-      this.events.push({ type, time: historyTimeMs(), ...call, ...told });
+    const end = (type: 'ok' | 'fail' | 'unknown', fields: Partial<HistoryEvent>): void => {
+      this.events.push({ type, time: historyTimeMs(), ...call, ...fields });
     };
     return {
       succeeded: (result) => end('ok', 'found' in result ? read(result) : written(result, this.session !== undefined)),

@@ -49,8 +49,8 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
   const process = options.process ?? `c${number}`;
   const writer = new HistoryWriter(history, process, options.session);
   // Only `update` and `lock` need a client that intercepts each request, so it is created on first use.
-  let tappedClient: ReturnType<Client['tapped']> | undefined;
-  const tapped = (): ReturnType<Client['tapped']> => (tappedClient ??= client.tapped(historyTap(writer)));
+  let tappedClient: ReturnType<Client['withTap']> | undefined;
+  const tapped = (): ReturnType<Client['withTap']> => (tappedClient ??= client.withTap(historyTap(writer)));
   let [sessions, watches] = [0, 0];
   const recorded: RecordedClient = override(client as RecordedClient, {
     history,

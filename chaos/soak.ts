@@ -51,10 +51,10 @@ interface Line {
 
 async function main(): Promise<number> {
   const [minutes, seed, seconds] = [Number(values.minutes), Number(values.seed), Number(values.seconds)];
-  if (values.help) return said(HELP, 0);
+  if (values.help) return description(HELP, 0);
   const rounds = await roundsOf(values.scenario);
   const fits = minutes > 0 && Number.isInteger(seed) && seconds >= 5 && rounds.length > 0;
-  if (!fits) return said(HELP, 2);
+  if (!fits) return description(HELP, 2);
   const untilMs = performance.now() + minutes * 60_000;
   const lines = rounds.map(({ scenario, policy }): Line => {
     return { scenario: scenario.name, policy, runs: 0, held: 0, broken: 0, failed: 0, operations: 0 };
@@ -70,8 +70,8 @@ async function main(): Promise<number> {
 /** Schedules every scenario once before repeating any under another policy, so that a short soak covers many. */
 async function roundsOf(names: readonly string[]): Promise<Round[]> {
   const scenarios = (await shippedScenarios()).filter(({ name }) => names.length === 0 || names.includes(name));
-  const most = Math.max(0, ...scenarios.map(({ policies }) => policies.length));
-  return Array.from({ length: most }, (_, turn) => turn).flatMap((turn) =>
+  const max = Math.max(0, ...scenarios.map(({ policies }) => policies.length));
+  return Array.from({ length: max }, (_, turn) => turn).flatMap((turn) =>
     scenarios.flatMap((scenario): Round[] => {
       const policy = scenario.policies[turn];
       return policy === undefined ? [] : [{ scenario, policy }];
@@ -116,14 +116,14 @@ function summarize(lines: readonly Line[]): number {
         ...[line.runs, line.held, line.broken, line.failed, line.operations].map(String),
       ]),
     );
-    const said =
+    const text =
       broken > 0 ? `${broken} violated a guarantee` : failed > 0 ? 'no violation found' : 'all guarantees held';
-    process.stdout.write(`${table.toString()}\n${runs} runs, ${operations} operations: ${said}.\n`);
+    process.stdout.write(`${table.toString()}\n${runs} runs, ${operations} operations: ${text}.\n`);
   }
   return broken > 0 ? 1 : failed > 0 ? 3 : 0;
 }
 
-function said(text: string, code: number): number {
+function description(text: string, code: number): number {
   (code === 0 ? process.stdout : process.stderr).write(`${text}\n`);
   return code;
 }

@@ -45,11 +45,11 @@ function register({ levels, timeoutMs }: WorkloadOptions): Workload {
     step: async ({ client, random, label }) => {
       const key = pick(random, keys);
       const options = { level: pick(random, levels), timeoutMs };
-      const dice = random.unit();
-      if (dice < 0.5) return client.get(key, options);
-      if (dice < 0.75) return client.put(key, label(), options);
-      if (dice < 0.9) return readAndSwap({ client, random, label }, key, timeoutMs);
-      if (dice < 0.95) return client.create(key, label(), { timeoutMs });
+      const draw = random.unit();
+      if (draw < 0.5) return client.get(key, options);
+      if (draw < 0.75) return client.put(key, label(), options);
+      if (draw < 0.9) return readAndSwap({ client, random, label }, key, timeoutMs);
+      if (draw < 0.95) return client.create(key, label(), { timeoutMs });
       return client.delete(key, options);
     },
   };
@@ -84,9 +84,9 @@ function deletes({ levels, timeoutMs }: WorkloadOptions): Workload {
     step: async ({ client, random, label }) => {
       const key = pick(random, keys);
       const options = { level: pick(random, levels), timeoutMs };
-      const dice = random.unit();
-      if (dice < 0.35) return client.create(key, label(), { timeoutMs });
-      if (dice < 0.65) return client.delete(key, options);
+      const draw = random.unit();
+      if (draw < 0.35) return client.create(key, label(), { timeoutMs });
+      if (draw < 0.65) return client.delete(key, options);
       return client.get(key, options);
     },
   };

@@ -47,7 +47,7 @@ export class EtcdGo implements LoadDriver {
   readonly #replies: AsyncIterator<string>;
 
   private constructor(private readonly servers: PeerServers) {
-    const endpoints = servers.places.map(({ port }) => urlOf(port));
+    const endpoints = servers.configs.map(({ port }) => urlOf(port));
     const child = spawn(PROGRAM, ['load', ...endpoints], { stdio: ['pipe', 'pipe', 'inherit'] });
     servers.janitor.watch({ pid: child.pid!, onExit: (run) => child.once('exit', run) });
     this.processes = [{ name: 'client', pid: child.pid! }, ...servers.processes];
@@ -58,8 +58,8 @@ export class EtcdGo implements LoadDriver {
 
   /** Starts three empty servers. Call {@link buildEtcdGo} first. */
   static async start(): Promise<EtcdGo> {
-    const servers = await PeerServers.start(PROGRAM, (place, all) => ['server', ...etcdArguments(place, all)]);
-    for (const { port } of servers.places) {
+    const servers = await PeerServers.start(PROGRAM, (config, all) => ['server', ...etcdArguments(config, all)]);
+    for (const { port } of servers.configs) {
       await servers.untilReady(async () => {
         const response = await fetch(`${urlOf(port)}/health`, { signal: AbortSignal.timeout(5_000) });
         if (!response.ok) throw new Error(await response.text());

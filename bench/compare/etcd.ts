@@ -61,7 +61,7 @@ export function etcdArguments({ name, folder, port, peerPort }: ServerConfig, al
 async function open(load: LoadPackage): Promise<Store> {
   const servers = await PeerServers.start(etcd.program, etcdArguments);
   const { Etcd3 } = load('etcd3') as { Etcd3: new (options: { hosts: string[] }) => Client };
-  const client = new Etcd3({ hosts: servers.places.map(({ port }) => urlOf(port)) });
+  const client = new Etcd3({ hosts: servers.configs.map(({ port }) => urlOf(port)) });
   await servers.untilReady(() => client.put('ready').value(new Uint8Array(1)).exec());
   return {
     servers: servers.processes,

@@ -45,7 +45,7 @@ async function open(load: LoadPackage): Promise<Store> {
   ]);
   const { connect } = load('@nats-io/transport-node') as Transport;
   const { Kvm } = load('@nats-io/kv') as KeyValue;
-  const addresses = servers.places.map(({ port }) => `127.0.0.1:${port}`);
+  const addresses = servers.configs.map(({ port }) => `127.0.0.1:${port}`);
   const connection = await servers.untilReady(() => connect({ servers: addresses }));
   const bucket = await servers.untilReady(() => new Kvm(connection).create('bench', { replicas: 3 }));
   const stream = (load('@nats-io/jetstream') as JetStream).jetstream(connection);

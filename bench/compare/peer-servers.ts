@@ -23,27 +23,27 @@ export interface ServerConfig {
 
 export class PeerServers implements AsyncDisposable {
   private constructor(
-    readonly places: readonly ServerConfig[],
+    readonly configs: readonly ServerConfig[],
     readonly processes: readonly MeasuredProcess[],
     readonly janitor: Janitor,
   ) {}
 
   static async start(
     program: string,
-    argumentsOf: (place: ServerConfig, all: readonly ServerConfig[]) => string[],
+    argumentsOf: (config: ServerConfig, all: readonly ServerConfig[]) => string[],
   ): Promise<PeerServers> {
     const folder = mkdtempSync(join(tmpdir(), `fulcrum-bench-${basename(program)}-`));
     const ports = await randomFreePorts(2 * SERVERS);
-    const places = Array.from({ length: SERVERS }, (_, index) => {
+    const configs = Array.from({ length: SERVERS }, (_, index) => {
       const name = `s${index + 1}`;
       return { name, folder: join(folder, name), port: ports[index]!, peerPort: ports[SERVERS + index]! };
     });
     const janitor = new Janitor(folder);
-    const processes = places.map((place) => {
-      mkdirSync(place.folder, { mode: 0o700 });
-      return { name: place.name, pid: startServer(program, argumentsOf(place, places), place.folder, janitor) };
+    const processes = configs.map((config) => {
+      mkdirSync(config.folder, { mode: 0o700 });
+      return { name: config.name, pid: startServer(program, argumentsOf(config, configs), config.folder, janitor) };
     });
-    return new PeerServers(places, processes, janitor);
+    return new PeerServers(configs, processes, janitor);
   }
 
   /** Retries `attempt` while the servers form a cluster. Throws after `READY_MS`. */
@@ -58,7 +58,7 @@ export class PeerServers implements AsyncDisposable {
       }
     }, READY_MS);
     if (ready !== undefined) return ready.result;
-    const lastLogLine = readFileSync(logOf(this.places[0]!.folder), 'utf8').trimEnd().split('\n').at(-1);
+    const lastLogLine = readFileSync(logOf(this.configs[0]!.folder), 'utf8').trimEnd().split('\n').at(-1);
     throw new Error(
       `the compared store's servers did not become ready: ${String(reason)}; the log ends with: ${lastLogLine}`,
     );

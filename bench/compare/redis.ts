@@ -39,11 +39,11 @@ async function open(connectTo: (port: number) => Promise<RedisClient>): Promise<
     ...['--appendonly', 'yes', '--appendfsync', 'always', '--save', '', '--repl-diskless-sync-delay', '0'],
     ...(port === primary!.port ? [] : ['--replicaof', '127.0.0.1', String(primary!.port)]),
   ]);
-  const { port } = servers.places[0]!;
+  const { port } = servers.configs[0]!;
   await servers.untilReady(() => probe(port));
   // WAIT blocks its connection, so reads have their own.
   const [reader, writer] = [await connectTo(port), await connectTo(port)];
-  await servers.untilReady(() => replicatedWrites(writer, servers.places.length - 1)(['SET', 'ready', '1']));
+  await servers.untilReady(() => replicatedWrites(writer, servers.configs.length - 1)(['SET', 'ready', '1']));
   const write = replicatedWrites(writer, 1);
   const script = String(await writer.send(['SCRIPT', 'LOAD', PUT_ONCE]));
   return {

@@ -93,12 +93,12 @@ type Options = Pick<BenchOptions, 'moving' | 'seconds' | 'warmup' | 'keys' | 'se
 
 export async function measureRebalancing(
   options: Options,
-  courses = chosenBy(options),
+  scenarios = chosenBy(options),
 ): Promise<readonly RebalancingRow[]> {
-  const progress = new Progress(courses.flat().length);
+  const progress = new Progress(scenarios.flat().length);
   const rows: RebalancingRow[] = [];
-  for (const course of courses)
-    for await (const row of measureScenario(course, options)) {
+  for (const scenario of scenarios)
+    for await (const row of measureScenario(scenario, options)) {
       progress.ended(row.change, { opsPerSecond: row.during.perSecond });
       rows.push(row);
     }
@@ -115,14 +115,14 @@ function chosenBy({ moving, nodes }: Options): readonly Scenario[] {
   throw new Error(`No row of --moving has "${moving}" in its title. Available rows: ${titles.join('; ')}.`);
 }
 
-async function* measureScenario(course: Scenario, options: Options): AsyncGenerator<RebalancingRow> {
-  await using bench = await BenchCluster.start({ ...options, nodes: options.nodes + course[0]!.more });
+async function* measureScenario(scenario: Scenario, options: Options): AsyncGenerator<RebalancingRow> {
+  await using bench = await BenchCluster.start({ ...options, nodes: options.nodes + scenario[0]!.more });
   const { space, values } = await bench.load(DEFAULT_VALUE_BYTES, options.keys, options.seed);
   const material = { keys: new KeySequence(space, 'uniform', options.seed), values, seed: options.seed };
   const operations = clientOperations(bench.client, { ...workloadNamed('ycsb-a'), level: 'QUORUM' }, material);
   const load = new SampledLoad(operations, () => bench.processes);
   const [steadyMs, warmupMs] = [options.seconds * 1_000, options.warmup * 1_000];
-  for (const [done, change] of course.entries()) {
+  for (const [done, change] of scenario.entries()) {
     // Wait twice as long if another membership change has just run. Otherwise its lingering slowdown would lower the
     // baseline throughput and hide the cost of the next change.
     await sleep(done === 0 ? warmupMs : 2 * warmupMs);

@@ -63,15 +63,15 @@ export async function measureRedisEndpoints(options: Options): Promise<RedisEndp
   ]);
   const [port] = (await randomFreePorts(1)) as [number];
   await using cluster = await clusterWithRedisPort(port);
-  await using door = await CommandProcess.start('redis', '--cluster', cluster.file, '--level', 'ONE');
+  await using endpoint = await CommandProcess.start('redis', '--cluster', cluster.file, '--level', 'ONE');
   const nodes = cluster.nodes.map(({ id, pid }) => ({ name: id, pid }));
   const targets: Target[] = [
-    { door: 'Redis', port: servers.places[0]!.port, processes: servers.processes.slice(0, 1) },
+    { door: 'Redis', port: servers.configs[0]!.port, processes: servers.processes.slice(0, 1) },
     { door: 'node', port, processes: nodes },
     {
       door: 'fulcrum redis',
-      port: Number(new URL(door.address).port),
-      processes: [...nodes, { name: 'door', pid: door.pid }],
+      port: Number(new URL(endpoint.address).port),
+      processes: [...nodes, { name: 'door', pid: endpoint.pid }],
     },
   ];
   for (const target of targets) await untilOpen(target);

@@ -24,9 +24,9 @@ export async function measureWatchLatency(
   options: Pick<BenchOptions, 'nodes' | 'replicas' | 'policy'>,
 ): Promise<WatchLatency[]> {
   await using bench = await BenchCluster.start(options);
-  const told: WatchLatency[] = [];
-  for (const watchers of [1, MANY]) told.push(await measureWatchers(bench.client, watchers));
-  return told;
+  const results: WatchLatency[] = [];
+  for (const watchers of [1, MANY]) results.push(await measureWatchers(bench.client, watchers));
+  return results;
 }
 
 async function measureWatchers(client: Client, watchers: number): Promise<WatchLatency> {
@@ -54,8 +54,8 @@ async function measureWatchers(client: Client, watchers: number): Promise<WatchL
   return { watchers, writes: WRITES, p50: quantile(tookMs, 0.5), p99: quantile(tookMs, 0.99) };
 }
 
-export function watchLatencyLines(told: readonly WatchLatency[]): string[] {
-  return told.map(
+export function watchLatencyLines(results: readonly WatchLatency[]): string[] {
+  return results.map(
     ({ watchers, p50, p99 }) =>
       `${watchers === 1 ? 'one watcher' : `the last of ${watchers} watchers`} receives a change ${p50.toFixed(1)} ms after it is ` +
       `acknowledged (median; p99 ${p99.toFixed(1)} ms)`,

@@ -31,7 +31,7 @@ type Frame = CpuProfile['nodes'][number]['callFrame'];
 export function summarize(profile: CpuProfile): ProfileSummary {
   const frames = new Map(profile.nodes.map(({ id, callFrame }) => [id, callFrame]));
   const callers = callersOf(profile);
-  const places = new SourceResolver();
+  const resolver = new SourceResolver();
   const functions = new Map<string, number>();
   const files = new Map<string, number>();
   let receipts = 0;
@@ -45,7 +45,7 @@ export function summarize(profile: CpuProfile): ProfileSummary {
       idle += micros;
       continue;
     }
-    const { name, file } = named(frame, callers.get(id), places);
+    const { name, file } = named(frame, callers.get(id), resolver);
     add(functions, name, micros);
     add(files, file, micros);
     if (RECEIPT_FILES.includes(file) || RECEIPT_FUNCTIONS.includes(frame.functionName)) receipts += micros;
@@ -73,10 +73,10 @@ export function summaryText(title: string, { busyShare, functions, files, receip
 }
 
 /** Returns a frame's display name, including its source location, and its file. */
-function named(frame: Frame, caller: Frame | undefined, places: SourceResolver): { name: string; file: string } {
+function named(frame: Frame, caller: Frame | undefined, resolver: SourceResolver): { name: string; file: string } {
   const own = frame.functionName || (frame.url === '' ? '(native)' : '(anonymous)');
   const isCalled = caller !== undefined && isNative(frame);
-  const { file, line } = places.of(isCalled ? caller : frame);
+  const { file, line } = resolver.of(isCalled ? caller : frame);
   const name = isCalled ? `${own}, called by ${caller.functionName || '(anonymous)'}` : own;
   return file === '' ? { name, file: own } : { name: `${name} ${file}:${line}`, file };
 }

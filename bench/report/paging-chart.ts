@@ -6,11 +6,11 @@ const MARKS: Readonly<Record<Paging, string>> = { offset: '#', cursor: '=' };
 
 /** Returns a bar chart of latency by page depth, followed by the counts of repeated and skipped keys. */
 export function pagingLines({ items, pageItems, costs, underWrites }: PagingResult): string[] {
-  const most = mostMs(costs);
+  const max = maxMs(costs);
   const bars = costs.flatMap(({ depth, medianMs }) =>
     PAGINGS.map((paging) => {
       const ms = medianMs[paging];
-      const bar = MARKS[paging].repeat(Math.max(1, Math.round((ms / most) * BAR_WIDTH)));
+      const bar = MARKS[paging].repeat(Math.max(1, Math.round((ms / max) * BAR_WIDTH)));
       return `${String(depth).padStart(7)}  ${paging}  ${bar} ${ms.toFixed(1)} ms`;
     }),
   );
@@ -37,10 +37,10 @@ const TICKS = 4;
 
 /** Returns an SVG line chart of latency by page depth. */
 export function pagingSvg({ pageItems, costs }: PagingResult): string {
-  const most = mostMs(costs);
+  const max = maxMs(costs);
   const deepest = Math.max(1, costs.at(-1)?.depth ?? 1);
   const x = (depth: number): number => LEFT + (depth / deepest) * (WIDTH - LEFT - RIGHT);
-  const y = (ms: number): number => HEIGHT - BOTTOM - (ms / most) * (HEIGHT - BOTTOM - TOP);
+  const y = (ms: number): number => HEIGHT - BOTTOM - (ms / max) * (HEIGHT - BOTTOM - TOP);
   const lines = PAGINGS.map((paging) => {
     const points = costs.map(({ depth, medianMs }) => `${x(depth).toFixed(1)},${y(medianMs[paging]).toFixed(1)}`);
     const last = costs.at(-1)?.medianMs[paging] ?? 0;
@@ -50,7 +50,7 @@ export function pagingSvg({ pageItems, costs }: PagingResult): string {
     );
   });
   const ticks = Array.from({ length: TICKS + 1 }, (_, index) => index / TICKS).flatMap((share) => [
-    text(LEFT - 6, y(most * share) + 4, `${(most * share).toFixed(1)} ms`, 'end'),
+    text(LEFT - 6, y(max * share) + 4, `${(max * share).toFixed(1)} ms`, 'end'),
     text(x(deepest * share), HEIGHT - BOTTOM + 16, String(Math.round(deepest * share)), 'middle'),
   ]);
   return [
@@ -69,6 +69,6 @@ function text(x: number, y: number, content: string, anchor: string, fill = '#37
   return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" text-anchor="${anchor}" fill="${fill}">${content}</text>`;
 }
 
-function mostMs(costs: PagingResult['costs']): number {
+function maxMs(costs: PagingResult['costs']): number {
   return Math.max(Number.MIN_VALUE, ...costs.flatMap(({ medianMs }) => PAGINGS.map((paging) => medianMs[paging])));
 }

@@ -10,10 +10,10 @@ import { lwwState } from '../../src/core/register/mutation.js';
 import { makeOperation, type Mutation } from '../../src/core/register/operation.js';
 
 /** A `gone` key has an index entry but no row, as an hour after its deletion. A `purged` key's row is a tombstone. */
-export type Fate = 'live' | 'deleted' | 'expired' | 'gone' | 'purged';
+export type KeyState = 'live' | 'deleted' | 'expired' | 'gone' | 'purged';
 
 const TIMEOUT_MS = 30_000;
-const KEYS_TOGETHER = 1_000;
+const KEYS_PER_BATCH = 1_000;
 const VALUES_PER_BATCH = 40;
 const ENTRIES_PER_BATCH = 50;
 
@@ -24,11 +24,11 @@ export function numberedKey(at: number): string {
 export async function loadKeys(
   url: string,
   count: number,
-  fateOf: (at: number) => Fate,
-  tell: (done: number) => void = () => undefined,
+  keyStateOf: (at: number) => KeyState,
+  onProgress: (done: number) => void = () => undefined,
 ): Promise<void> {
-  const place = await parseCassandraUrl(url);
-  const cql = await openCql(place, false);
+  const connection = await parseCassandraUrl(url);
+  const cql = await openCql(connection, false);
   const send = (text: string, rows: readonly unknown[][], size: number): Promise<unknown>[] =>
     groupsOf(rows, size).map((group) =>
       cql.run(
@@ -39,21 +39,21 @@ export async function loadKeys(
       ),
     );
   const setDurable = (isOn: boolean): Promise<unknown> =>
-    cql.run(reads(`ALTER KEYSPACE ${place.keyspace} WITH durable_writes = ${isOn}`), [], 'ALL', TIMEOUT_MS);
+    cql.run(reads(`ALTER KEYSPACE ${connection.keyspace} WITH durable_writes = ${isOn}`), [], 'ALL', TIMEOUT_MS);
   try {
     // Otherwise each row waits for a sync of the commit log.
     await setDurable(false);
-    const { buckets: oldBuckets, now } = await readSettings(cql, place.keyspace, TIMEOUT_MS);
+    const { buckets: oldBuckets, now } = await readSettings(cql, connection.keyspace, TIMEOUT_MS);
     const segment =
       oldBuckets === undefined ? (await readDirectory(cql, 'ALL', TIMEOUT_MS)).directory.segments[0] : undefined;
     const buckets = oldBuckets ?? segment!.buckets;
     const time = (Number(now) - 3_600_000) * 1_000;
     const cells = cellsAt(time);
-    for (let start = 0; start < count; start += KEYS_TOGETHER) {
+    for (let start = 0; start < count; start += KEYS_PER_BATCH) {
       const values: unknown[][] = [];
       const entries = Array.from({ length: buckets }, (): unknown[][] => []);
-      for (let at = start; at < Math.min(count, start + KEYS_TOGETHER); at += 1) {
-        const [key, fate] = [numberedKey(at), fateOf(at)];
+      for (let at = start; at < Math.min(count, start + KEYS_PER_BATCH); at += 1) {
+        const [key, fate] = [numberedKey(at), keyStateOf(at)];
         const bucket = bucketOf(key, buckets);
         if (fate !== 'gone') values.push([...cells[fate], key]);
         entries[bucket]!.push(segment === undefined ? [bucket, key, BigInt(time)] : [segment.id, bucket, key]);
@@ -63,7 +63,7 @@ export async function loadKeys(
         ...send(WRITE.text, values, VALUES_PER_BATCH),
         ...entries.flatMap((rows) => send(text, rows, ENTRIES_PER_BATCH)),
       ]);
-      tell(Math.min(count, start + KEYS_TOGETHER));
+      onProgress(Math.min(count, start + KEYS_PER_BATCH));
     }
     await setDurable(true);
   } finally {
@@ -72,7 +72,7 @@ export async function loadKeys(
 }
 
 /** Returns the parameters of WRITE, without the key. */
-function cellsAt(time: number): Record<Exclude<Fate, 'gone'>, unknown[]> {
+function cellsAt(time: number): Record<Exclude<KeyState, 'gone'>, unknown[]> {
   const cellsOf = (mutation: Mutation): unknown[] => {
     const operation = makeOperation(
       { time, node: 'client', incarnation: '0000000000000001', sub: 0 },

@@ -39,7 +39,7 @@ export async function startCassandra(nodes = 3, rewire?: Rewire): Promise<Cassan
     const [port, storagePort] = (await randomFreePorts(2)) as [number, number];
     const addresses = Array.from({ length: nodes }, (_, index): CassandraNode => {
       const host = `127.0.0.${index + 1}`;
-      return { id: `n${index + 1}`, host, told: host };
+      return { id: `n${index + 1}`, host, broadcastAddress: host };
     });
     const plan = { name: `cassandra-${port}`, folder, nodes: addresses, port, storagePort };
     cluster = new CassandraCluster((await rewire?.(plan, janitor)) ?? plan, installation, janitor);
@@ -72,7 +72,7 @@ export class CassandraCluster implements AsyncDisposable {
 
   /** The client address (host:port) of each node, in node order. */
   get addresses(): readonly string[] {
-    return this.plan.nodes.map(({ told }) => `${told}:${this.plan.port}`);
+    return this.plan.nodes.map(({ broadcastAddress }) => `${broadcastAddress}:${this.plan.port}`);
   }
 
   /** Returns the id of the node's current or most recent process. */

@@ -35,7 +35,7 @@ export async function startChaosCassandra({ policy, toxiproxy }: ChaosCassandraO
   let links: ProxiedLinks | undefined;
   try {
     const cluster = await startCassandra(3, async (bare, janitor) => {
-      const nodes = bare.nodes.map((node, index) => ({ ...node, told: `127.0.1.${index + 1}` }));
+      const nodes = bare.nodes.map((node, index) => ({ ...node, broadcastAddress: `127.0.1.${index + 1}` }));
       const plan = { ...bare, nodes };
       const upstream: Upstream = (from, { id }) => at(plan, id, from === CLIENTS ? 'port' : 'storagePort');
       links = await ProxiedLinks.open({ folder: plan.folder, use: toxiproxy, janitor, upstream });
@@ -160,14 +160,14 @@ function topologyOf(plan: CassandraPlan): Topology {
 
 /** Returns two listeners per node on its broadcast address: one for clients and one for peers. */
 function routesOf(plan: CassandraPlan, wired: Topology): Route[] {
-  return plan.nodes.flatMap(({ id, told }) => {
+  return plan.nodes.flatMap(({ id, broadcastAddress }) => {
     const ways = plan.nodes.map((sender): [string, string] => {
       const dialled = wired.nodes.find((node) => node.id === sender.id)!.dial!;
-      return [sender.told, dialled[id] ?? at(plan, id, 'storagePort')];
+      return [sender.broadcastAddress, dialled[id] ?? at(plan, id, 'storagePort')];
     });
     return [
-      { listen: `${told}:${plan.port}`, leadsTo: clientAddress(nodeNamed(wired, id)) },
-      { listen: `${told}:${plan.storagePort}`, leadsTo: Object.fromEntries(ways) },
+      { listen: `${broadcastAddress}:${plan.port}`, leadsTo: clientAddress(nodeNamed(wired, id)) },
+      { listen: `${broadcastAddress}:${plan.storagePort}`, leadsTo: Object.fromEntries(ways) },
     ];
   });
 }
@@ -180,7 +180,7 @@ async function startRouter(routes: readonly Route[], janitor: Janitor): Promise<
   });
   const started = childHandle(child);
   janitor.watch(started);
-  const said = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
+  const output = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
   child.stdout.destroy();
-  if (!Buffer.isBuffer(said[0])) throw startFailure('The connection router in front of Cassandra failed to start.');
+  if (!Buffer.isBuffer(output[0])) throw startFailure('The connection router in front of Cassandra failed to start.');
 }

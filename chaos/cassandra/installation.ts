@@ -33,8 +33,8 @@ export async function cassandraInstallation(): Promise<Installation> {
   if (process.platform !== 'linux') throw missing('Linux');
   const home = process.env['JAVA_HOME'] ?? '';
   const java = home === '' ? 'java' : join(home, 'bin', 'java');
-  const said = await run(java, ['-version']).catch(() => ({ stderr: '' }));
-  if (!JAVA.includes(Number(/version "(\d+)/.exec(said.stderr)?.[1]))) {
+  const output = await run(java, ['-version']).catch(() => ({ stderr: '' }));
+  if (!JAVA.includes(Number(/version "(\d+)/.exec(output.stderr)?.[1]))) {
     throw missing(`Java ${JAVA.join(' or ')} at JAVA_HOME or on the PATH`);
   }
   const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'fulcrum');
@@ -73,8 +73,8 @@ async function fetched(args: readonly string[]): Promise<void> {
       return;
     } catch (error) {
       if (attempt < FETCH_ATTEMPTS) continue;
-      const said = (error as { readonly stdout?: string }).stdout?.trim().slice(0, 500);
-      const message = `Maven could not download Cassandra ${VERSION}. Try again, or check the Maven settings. Output: ${said}`;
+      const output = (error as { readonly stdout?: string }).stdout?.trim().slice(0, 500);
+      const message = `Maven could not download Cassandra ${VERSION}. Try again, or check the Maven settings. Output: ${output}`;
       throw retryableRefusal('UNAVAILABLE', message, error);
     }
   }

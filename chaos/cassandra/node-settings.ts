@@ -7,7 +7,7 @@ export interface CassandraNode {
   /** The loopback address on which the node listens. */
   readonly host: string;
   /** The address broadcast to peers and clients. Equals `host` unless the node is behind a proxy. */
-  readonly told: string;
+  readonly broadcastAddress: string;
   /** Default: {@link DATACENTER}. */
   readonly datacenter?: string;
 }
@@ -41,7 +41,7 @@ export function settingsOf(plan: CassandraPlan, node: CassandraNode): ReadonlyMa
 function yamlOf(plan: CassandraPlan, node: CassandraNode): string {
   const { name, folder, nodes, port, storagePort, hasRoles } = plan;
   const data = (kind: string): string => join(folder, node.id, kind);
-  const seeds = nodes.map(({ told }) => told).join(',');
+  const seeds = nodes.map(({ broadcastAddress }) => broadcastAddress).join(',');
   const settings = {
     cluster_name: name,
     // Every node is a seed with a fixed token, so that all nodes can start concurrently.
@@ -53,9 +53,9 @@ function yamlOf(plan: CassandraPlan, node: CassandraNode): string {
     // With this snitch, a node prefers its local replica for reads.
     endpoint_snitch: 'GossipingPropertyFileSnitch',
     listen_address: node.host,
-    broadcast_address: node.told,
+    broadcast_address: node.broadcastAddress,
     rpc_address: node.host,
-    broadcast_rpc_address: node.told,
+    broadcast_rpc_address: node.broadcastAddress,
     storage_port: storagePort,
     native_transport_port: port,
     // Sync writes before acknowledging them, as Fulcrum does, to keep the comparison fair.

@@ -10,15 +10,15 @@ import type { CassandraPlan } from './node-settings.js';
 export function cassandraProbe({ nodes, port, storagePort }: CassandraPlan): PathProbe {
   const named = new Map(nodes.map((node) => [node.id, node]));
   return async (from, to, { padding = 0, ...options }) => {
-    const { host, told } = named.get(to)!;
-    const sender = from === undefined || from === CLIENTS ? undefined : named.get(from)!.told;
+    const { host, broadcastAddress } = named.get(to)!;
+    const sender = from === undefined || from === CLIENTS ? undefined : named.get(from)!.broadcastAddress;
     if (sender === undefined) {
       const question = frame(OPCODE.options, Buffer.alloc(padding));
-      return ask({ host: from === undefined ? host : told, port }, question, options);
+      return ask({ host: from === undefined ? host : broadcastAddress, port }, question, options);
     }
     // Bandwidth probes send extra bytes, which Cassandra's internode handshake cannot carry, so skip those probes.
     if (padding > 0) return undefined;
-    return ask({ host: told, port: storagePort }, handshake(sender, storagePort), options);
+    return ask({ host: broadcastAddress, port: storagePort }, handshake(sender, storagePort), options);
   };
 }
 

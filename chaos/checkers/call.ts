@@ -12,7 +12,7 @@ export interface Call {
   /** True if the linearization must include the call. An optional call may apply any time after its start, or never. */
   readonly binding: boolean;
   /** True if the call observes the register without changing it. */
-  readonly looks: boolean;
+  readonly isReadOnly: boolean;
 }
 
 /**
@@ -34,13 +34,13 @@ function attemptName({ op, kind, value, expect, expectValue }: Operation): strin
 }
 
 function merge(group: readonly Operation[]): Call {
-  const told = group.reduce((best, attempt) => (strength(attempt) > strength(best) ? attempt : best));
+  const strongest = group.reduce((best, attempt) => (strength(attempt) > strength(best) ? attempt : best));
   const start = Math.min(...group.map((attempt) => attempt.start));
-  const same = group.filter((attempt) => strength(attempt) === strength(told));
+  const same = group.filter((attempt) => strength(attempt) === strength(strongest));
   return {
-    ...single(told, strength(told) >= 2),
+    ...single(strongest, strength(strongest) >= 2),
     start,
-    end: strength(told) >= 2 ? Math.min(...same.map(({ end }) => end)) : Infinity,
+    end: strength(strongest) >= 2 ? Math.min(...same.map(({ end }) => end)) : Infinity,
   };
 }
 
@@ -55,6 +55,6 @@ function strength(attempt: Operation): number {
 }
 
 function single(operation: Operation, binding: boolean): Call {
-  const looks = !isMutation(operation) || operation.outcome === 'fail';
-  return { operation, start: operation.start, end: binding ? operation.end : Infinity, binding, looks };
+  const isReadOnly = !isMutation(operation) || operation.outcome === 'fail';
+  return { operation, start: operation.start, end: binding ? operation.end : Infinity, binding, isReadOnly };
 }

@@ -15,12 +15,18 @@ export interface ReplicaDump {
   readonly records: ReadonlyMap<string, ReplicaRecord>;
 }
 
-/** Checks that all replicas of each key hold the same record. `homes` returns a key's replicas (default: all nodes). */
-export function checkConvergence(dumps: readonly ReplicaDump[], homes?: (key: string) => readonly string[]): Verdict {
+/**
+ * Checks that all replicas of each key hold the same record. `replicasOf` returns a key's replicas (default: all
+ * nodes).
+ */
+export function checkConvergence(
+  dumps: readonly ReplicaDump[],
+  replicasOf?: (key: string) => readonly string[],
+): Verdict {
   const keys = new Set(dumps.flatMap(({ records }) => [...records.keys()]));
   const violations: Violation[] = [];
   for (const key of keys) {
-    const replicas = homes?.(key) ?? dumps.map(({ node }) => node);
+    const replicas = replicasOf?.(key) ?? dumps.map(({ node }) => node);
     const held = replicas.map((node) => {
       const dump = dumps.find((one) => one.node === node);
       const record = dump?.records.get(key);

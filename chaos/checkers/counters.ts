@@ -11,13 +11,13 @@ export function checkCounters(operations: readonly Operation[], isCounter: (key:
     const read = ofKey.findLast(({ kind, outcome, final }) => kind === 'get' && outcome === 'ok' && final);
     if (!isCounter(key) || read === undefined) return { checked: 0, violations: [] };
     const acknowledged = ofKey.filter(isAcknowledged).length;
-    const most = ofKey.filter(mayHaveApplied).length;
+    const max = ofKey.filter(mayHaveApplied).length;
     const shown = countOf(read.value);
-    if (shown !== undefined && shown >= acknowledged && shown <= most) return { checked: most, violations: [] };
+    if (shown !== undefined && shown >= acknowledged && shown <= max) return { checked: max, violations: [] };
     const explanation =
       `the counter's final value is wrong: ${describe(read)} after ${acknowledged} acknowledged increments` +
-      (most > acknowledged ? ` and ${most - acknowledged} with an unknown outcome` : '');
-    return { checked: most, violations: [{ explanation, operations: [read] }] };
+      (max > acknowledged ? ` and ${max - acknowledged} with an unknown outcome` : '');
+    return { checked: max, violations: [{ explanation, operations: [read] }] };
   });
 }
 

@@ -16,7 +16,7 @@ import { verdictByKey, type Finding, type Verdict } from './verdict.js';
 export function checkEffectOnce(operations: readonly Operation[]): Verdict {
   return verdictByKey('effect-once', operations, (ofKey) => {
     const answered = ofKey.filter((one) => one.outcome === 'ok' || isFailedCondition(one));
-    return { checked: answered.length, violations: [...severalEffects(answered), ...comebacks(ofKey)] };
+    return { checked: answered.length, violations: [...severalEffects(answered), ...resurrectedValues(ofKey)] };
   });
 }
 
@@ -47,7 +47,7 @@ function isWeak(one: Operation): boolean {
 }
 
 /** Finds values that were written once, observed, overwritten and then read again. */
-function comebacks(ofKey: readonly Operation[]): Finding['violations'] {
+function resurrectedValues(ofKey: readonly Operation[]): Finding['violations'] {
   const overwrites = ofKey.filter((one) => isAcknowledged(one) && isLinearizable(one) && one.kind !== 'delete');
   const reads = ofKey.filter(
     (one) => one.kind === 'get' && one.outcome === 'ok' && isLinearizable(one) && typeof one.value === 'string',

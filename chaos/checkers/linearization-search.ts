@@ -266,7 +266,7 @@ class LinearizationSearch {
         !this.#uses(need)
       )
         continue;
-      choices.push({ step, order: Math.min(this.#placeOf(target, waiting), call.end) });
+      choices.push({ step, order: Math.min(this.#sortKeyOf(target, waiting), call.end) });
     }
     return choices;
   }
@@ -275,7 +275,7 @@ class LinearizationSearch {
    * Returns the sort key that decides how early the search tries a write of `target`. Uses the order inferred from
    * versions if there is one, or else the earliest end of a call that needs that value.
    */
-  #placeOf(target: number, waiting: readonly Step[]): number {
+  #sortKeyOf(target: number, waiting: readonly Step[]): number {
     if (this.order[target]! < Infinity) return this.order[target]!;
     return Math.min(...waiting.map(({ need, call }) => (this.#satisfied(need, target) ? call.end : Infinity)));
   }
@@ -290,7 +290,7 @@ class LinearizationSearch {
         usable: (pool) => (pools[pool]!.starts[this.#used[pool]!] ?? Infinity) < horizon,
       })
       .filter(({ pool }) => this.#mayLeave(pools[pool]!.need, false) && this.#uses(pools[pool]!.need))
-      .map((choice) => ({ ...choice, step: undefined, order: this.#placeOf(choice.target, waiting) }));
+      .map((choice) => ({ ...choice, step: undefined, order: this.#sortKeyOf(choice.target, waiting) }));
   }
 
   /** Backtracks to the latest frame with an untried choice and applies it. Returns false if none is left. */

@@ -29,8 +29,8 @@ export function offendingWindow(
   const shrinker = new Shrinker(calls, facts);
   const to = shrinker.firstEnd(before);
   const from = shrinker.lastStart(to);
-  const stretch = from === undefined ? { from: -Infinity, to, before } : { from, to, before: 'any value' as const };
-  return shrinker.thin(key, stretch.before === 'any value' ? shrinker.slide(stretch) : stretch);
+  const window = from === undefined ? { from: -Infinity, to, before } : { from, to, before: 'any value' as const };
+  return shrinker.thin(key, window.before === 'any value' ? shrinker.slide(window) : window);
 }
 
 interface TimeWindow {
@@ -53,10 +53,10 @@ class Shrinker {
 
   /** Returns the end time of the shortest prefix of the history that is not linearizable. */
   firstEnd(before: Before): number {
-    const place = firstIndexWhere(this.#ends.length - 1, (at) =>
+    const index = firstIndexWhere(this.#ends.length - 1, (at) =>
       this.#isInvalid({ from: -Infinity, to: this.#ends[at]!, before }),
     );
-    return this.#ends[place]!;
+    return this.#ends[index]!;
   }
 
   /**
@@ -81,7 +81,7 @@ class Shrinker {
     if (size > SLIDE_CALLS_MAX) return best;
     for (let first = this.#starts.indexOf(found.from) + 1; first < this.#starts.length && size > 2; first += 1) {
       for (;;) {
-        const shorter = this.#stretchOf(first, size - 1);
+        const shorter = this.#windowOf(first, size - 1);
         if (shorter === undefined || !this.#isInvalid(shorter)) break;
         best = shorter;
         size -= 1;
@@ -91,8 +91,8 @@ class Shrinker {
   }
 
   /** Builds the counterexample for a time range, marking which of its operations are needed to show the violation. */
-  thin(key: string, stretch: TimeWindow): Counterexample {
-    const kept = this.#cut(stretch);
+  thin(key: string, window: TimeWindow): Counterexample {
+    const kept = this.#cut(window);
     const binding = kept.filter((call) => call.binding);
     const offending = binding.reduce((last, call) => (call.end > last.end ? call : last), binding[0]!);
     const spared = new Set<Call>();
@@ -101,8 +101,10 @@ class Shrinker {
       for (const call of [...needed]) {
         if (call === offending) continue;
         spared.add(call);
-        const rest = kept.flatMap((other) => (spared.has(other) ? (other.looks ? [] : [optional(other)]) : [other]));
-        if (explain(rest, this.facts, stretch.before, ATTEMPT_BUDGET, stretch.from).outcome === 'invalid')
+        const rest = kept.flatMap((other) =>
+          spared.has(other) ? (other.isReadOnly ? [] : [optional(other)]) : [other],
+        );
+        if (explain(rest, this.facts, window.before, ATTEMPT_BUDGET, window.from).outcome === 'invalid')
           needed.delete(call);
         else spared.delete(call);
       }
@@ -113,19 +115,19 @@ class Shrinker {
       if (call === offending) return [{ operation, role: 'offending' }];
       if (needed.has(call)) return [{ operation, role: 'needed' }];
       const related = isMutation(operation) && (seen.has(operation.version) || seen.has(writtenValue(operation)));
-      if (!call.binding) return related || call.start >= stretch.from ? [{ operation, role: 'possible' }] : [];
+      if (!call.binding) return related || call.start >= window.from ? [{ operation, role: 'possible' }] : [];
       return [{ operation, role: 'bystander' }];
     });
-    return { key, before: stretch.before, operations };
+    return { key, before: window.before, operations };
   }
 
   /**
    * Returns the shortest time range that starts at call number `first` and fully contains `size` linearizable calls.
    */
-  #stretchOf(first: number, size: number): TimeWindow | undefined {
+  #windowOf(first: number, size: number): TimeWindow | undefined {
     const from = this.#starts[first]!;
     const ends: number[] = [];
-    for (let i = this.#placeOf(from); i < this.calls.length; i += 1) {
+    for (let i = this.#indexOf(from); i < this.calls.length; i += 1) {
       const { start, end, binding } = this.calls[i]!;
       if (ends.length >= size && start > ends[size - 1]!) break;
       if (!binding) continue;
@@ -136,8 +138,8 @@ class Shrinker {
     return ends.length < size ? undefined : { from, to: ends[size - 1]!, before: 'any value' };
   }
 
-  #isInvalid(stretch: TimeWindow): boolean {
-    return explain(this.#cut(stretch), this.facts, stretch.before, ATTEMPT_BUDGET, stretch.from).outcome === 'invalid';
+  #isInvalid(window: TimeWindow): boolean {
+    return explain(this.#cut(window), this.facts, window.before, ATTEMPT_BUDGET, window.from).outcome === 'invalid';
   }
 
   #inside({ from, to }: TimeWindow): Call[] {
@@ -152,11 +154,11 @@ class Shrinker {
     return this.calls.flatMap((call) => {
       if (call.start >= to || (call.binding && call.end < from)) return [];
       if (!call.binding || (call.start >= from && call.end <= to)) return [call];
-      return call.looks ? [] : [optional(call)];
+      return call.isReadOnly ? [] : [optional(call)];
     });
   }
 
-  #placeOf(from: number): number {
+  #indexOf(from: number): number {
     return from === -Infinity ? 0 : firstIndexWhere(this.calls.length, (at) => this.calls[at]!.start >= from);
   }
 }

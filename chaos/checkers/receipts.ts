@@ -37,15 +37,15 @@ export function checkReceipts(operations: readonly Operation[], options: Receipt
 }
 
 /** Describes the first inconsistency in a receipt, or returns undefined. Absent fields are not checked. */
-function receiptProblem(operation: Operation, receipt: HistoryReceipt, homeReplicas: number): string | undefined {
+function receiptProblem(operation: Operation, receipt: HistoryReceipt, replicaCount: number): string | undefined {
   return (
-    answersProblem(receipt, homeReplicas) ??
-    levelProblem(receipt, homeReplicas) ??
-    guaranteeProblem(operation, receipt, homeReplicas)
+    answersProblem(receipt, replicaCount) ??
+    levelProblem(receipt, replicaCount) ??
+    guaranteeProblem(operation, receipt, replicaCount)
   );
 }
 
-function answersProblem(receipt: HistoryReceipt, homeReplicas: number): string | undefined {
+function answersProblem(receipt: HistoryReceipt, replicaCount: number): string | undefined {
   const { acks, replicas = [], missing = [] } = receipt;
   if (new Set(replicas).size !== replicas.length) return 'the receipt lists the same replica twice';
   // Cassandra does not report which replicas responded, so both lists may be empty.
@@ -54,33 +54,33 @@ function answersProblem(receipt: HistoryReceipt, homeReplicas: number): string |
   }
   const both = missing.filter((node) => replicas.includes(node));
   if (both.length > 0) return `the receipt lists ${both.join(', ')} as both responding and missing`;
-  if (replicas.length + missing.length > homeReplicas) {
-    return `the receipt lists more replicas than the replication factor of ${homeReplicas}`;
+  if (replicas.length + missing.length > replicaCount) {
+    return `the receipt lists more replicas than the replication factor of ${replicaCount}`;
   }
-  return countsProblem(receipt, homeReplicas);
+  return countsProblem(receipt, replicaCount);
 }
 
-function countsProblem(receipt: HistoryReceipt, homeReplicas: number): string | undefined {
+function countsProblem(receipt: HistoryReceipt, replicaCount: number): string | undefined {
   const { acks = 0, missing, hinted = 0, durableCopies = 0, rounds, degraded } = receipt;
-  if (acks > homeReplicas)
-    return `the receipt counts ${acks} acknowledgements, but the key has only ${homeReplicas} replicas`;
-  if (durableCopies > homeReplicas)
-    return `the receipt claims ${durableCopies} durable copies, but the key has only ${homeReplicas} replicas`;
+  if (acks > replicaCount)
+    return `the receipt counts ${acks} acknowledgements, but the key has only ${replicaCount} replicas`;
+  if (durableCopies > replicaCount)
+    return `the receipt claims ${durableCopies} durable copies, but the key has only ${replicaCount} replicas`;
   // A degraded write (one acknowledged by too few replicas) is exempt: it may store a hinted-handoff copy for a slow
   // replica that then responds and so is not listed as missing.
   if (hinted > 0 && missing?.length === 0 && degraded !== true)
     return 'the receipt reports hinted handoff although no replica was missing';
-  if (hinted >= homeReplicas)
-    return `the receipt reports hinted handoff for ${hinted} of ${homeReplicas} replicas, although at least one responded`;
+  if (hinted >= replicaCount)
+    return `the receipt reports hinted handoff for ${hinted} of ${replicaCount} replicas, although at least one responded`;
   return rounds === 0 && acks > 1 ? `the receipt counts ${acks} acknowledgements but no network round trip` : undefined;
 }
 
-function levelProblem({ level, required, acks, degraded }: HistoryReceipt, homeReplicas: number): string | undefined {
+function levelProblem({ level, required, acks, degraded }: HistoryReceipt, replicaCount: number): string | undefined {
   if (level === undefined) return undefined;
   if (!isLevel(level)) return `the receipt has the unknown consistency level ${String(level)}`;
-  const needed = requiredReplicas(level, homeReplicas);
+  const needed = requiredReplicas(level, replicaCount);
   if (required !== undefined && required !== needed)
-    return `level ${level} requires ${needed} of ${homeReplicas} replicas, but the receipt says ${required}`;
+    return `level ${level} requires ${needed} of ${replicaCount} replicas, but the receipt says ${required}`;
   if (acks === undefined || degraded === undefined) return undefined;
   if (!degraded && acks < needed)
     return `level ${level} got only ${acks} of ${needed} required acknowledgements, but the receipt is not marked degraded`;
@@ -89,7 +89,7 @@ function levelProblem({ level, required, acks, degraded }: HistoryReceipt, homeR
     : undefined;
 }
 
-function guaranteeProblem(operation: Operation, receipt: HistoryReceipt, homeReplicas: number): string | undefined {
+function guaranteeProblem(operation: Operation, receipt: HistoryReceipt, replicaCount: number): string | undefined {
   const { policy, level, acks, guarantee, degraded = false, superseded } = receipt;
   if (superseded === true && !isMutation(operation))
     return 'the receipt marks a read as superseded, which only a write can be';
@@ -97,11 +97,11 @@ function guaranteeProblem(operation: Operation, receipt: HistoryReceipt, homeRep
   if (policy !== undefined && !isPolicy(policy)) return `the receipt has the unknown policy ${String(policy)}`;
   if (policy === undefined || level === undefined || acks === undefined) return undefined;
   const alwaysConsensus = isMutation(operation) && (isConditional(operation) || operation.named);
-  const most = strongestGuarantee({ policy, level, acks, replicas: homeReplicas, degraded, alwaysConsensus });
-  const at = `${level} under ${policy} with ${acks} of ${homeReplicas} acknowledgements${degraded ? ', degraded' : ''}`;
-  if (most === 'impossible') return `the operation succeeded, but should have failed at ${at}`;
-  return GUARANTEES.indexOf(guarantee) < GUARANTEES.indexOf(most)
-    ? `the receipt claims ${guarantee} at ${at}, but the strongest possible guarantee is ${most}`
+  const max = strongestGuarantee({ policy, level, acks, replicas: replicaCount, degraded, alwaysConsensus });
+  const at = `${level} under ${policy} with ${acks} of ${replicaCount} acknowledgements${degraded ? ', degraded' : ''}`;
+  if (max === 'impossible') return `the operation succeeded, but should have failed at ${at}`;
+  return GUARANTEES.indexOf(guarantee) < GUARANTEES.indexOf(max)
+    ? `the receipt claims ${guarantee} at ${at}, but the strongest possible guarantee is ${max}`
     : undefined;
 }
 

@@ -48,14 +48,14 @@ export interface RegisterModel {
 
 export function buildModel(calls: readonly Call[], facts: VersionFacts, met: readonly MatchedVersion[]): RegisterModel {
   const table = new StateTable(facts, isVersioned(calls), hasExpiry(calls));
-  for (const call of calls) if (!call.looks) table.addWriter(call);
+  for (const call of calls) if (!call.isReadOnly) table.addWriter(call);
   for (const { version, isTombstone } of met) table.addMet(version, isTombstone);
   const needs = calls.map((call) => needOf(call, table));
   const steps: Step[] = [];
   calls.forEach((call, index) => {
     const need = needs[index]!;
     if (call.binding) {
-      steps.push({ call, need, target: call.looks ? READ_ONLY : (table.writtenBy(call) ?? OTHER_ABSENT) });
+      steps.push({ call, need, target: call.isReadOnly ? READ_ONLY : (table.writtenBy(call) ?? OTHER_ABSENT) });
       if (need.test === 'is') table.demand[need.state]! += 1;
     }
   });
@@ -111,7 +111,7 @@ function poolsOf(calls: readonly Call[], needs: readonly Precondition[], table: 
   calls.forEach((call, index) => {
     const targets = call.binding ? [] : table.targetsOf(call, wanted);
     add(needs[index]!, targets, call.start);
-    if (call.operation.ttlMs <= 0 || call.looks || !wanted.includes(OTHER_ABSENT)) return;
+    if (call.operation.ttlMs <= 0 || call.isReadOnly || !wanted.includes(OTHER_ABSENT)) return;
     const written = call.binding
       ? [table.writtenBy(call) ?? OTHER_PRESENT]
       : table.targetsOf(call, [OTHER_PRESENT, OTHER_ABSENT]);

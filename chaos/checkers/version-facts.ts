@@ -38,11 +38,11 @@ const TRIED_MAX = 3;
  * so this returns every combination.
  */
 export function matchedVersions(calls: readonly Call[], facts: VersionFacts): readonly (readonly MatchedVersion[])[] {
-  const shown = new Set(calls.flatMap(({ looks, operation: { version } }) => (looks ? [] : (version ?? []))));
+  const shown = new Set(calls.flatMap(({ isReadOnly, operation: { version } }) => (isReadOnly ? [] : (version ?? []))));
   const met = new Set<string>();
-  for (const { binding, looks, operation } of calls) {
+  for (const { binding, isReadOnly, operation } of calls) {
     const { expect } = operation;
-    if (!binding || looks || expect === undefined || expectsAbsence(operation)) continue;
+    if (!binding || isReadOnly || expect === undefined || expectsAbsence(operation)) continue;
     if (!shown.has(expect) && !facts.values.has(expect)) met.add(expect);
   }
   const mayBeTombstones = calls.some(({ binding, operation }) => !binding && operation.kind === 'delete');

@@ -116,8 +116,8 @@ function grow(group: Group | undefined, start: number, end: number): Group {
  */
 function alternative(group: Group | undefined, start: number): Group {
   if (group === undefined) return { firstEnd: Infinity, firstStart: start, lastStart: start };
-  const least = Math.min(group.lastStart, start);
-  return { firstEnd: group.firstEnd, firstStart: least, lastStart: least };
+  const min = Math.min(group.lastStart, start);
+  return { firstEnd: group.firstEnd, firstStart: min, lastStart: min };
 }
 
 /**

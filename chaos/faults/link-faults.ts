@@ -28,7 +28,7 @@ interface LinkFault {
   readonly toxic: NewToxic;
   readonly look: PathProbeOptions;
   /** Returns undefined if the probe result confirms the fault, or else the reason why not. */
-  readonly missing: (sight: LinkProbeResult, pair: Pair) => string | undefined | Promise<string | undefined>;
+  readonly missing: (probeResult: LinkProbeResult, pair: Pair) => string | undefined | Promise<string | undefined>;
 }
 
 /** Returns a fault that installs one Toxiproxy rule (toxic) on each of the directed links. */
@@ -51,8 +51,8 @@ export function pairsFault(target: ChaosTarget, pairs: readonly Pair[], fault: L
           // A partition or a dead node makes this fault impossible to measure. It is then enough that Toxiproxy lists
           // the fault.
           if (isHidden(network, placed, pair, label)) return undefined;
-          const sight = await probeLink(target, pair.from, pair.to, fault.look);
-          return sight.nodesAnswer ? fault.missing(sight, pair) : undefined;
+          const probeResult = await probeLink(target, pair.from, pair.to, fault.look);
+          return probeResult.nodesAnswer ? fault.missing(probeResult, pair) : undefined;
         }),
       );
       return seen.find((problem) => problem !== undefined);
@@ -109,16 +109,16 @@ export function latency(target: ChaosTarget, options: LatencyOptions): Fault {
       `Latency and jitter must be whole milliseconds with 0 <= jitter <= latency, not ${ms} and ${jitterMs}.`,
     );
   }
-  const leastMs = ms - jitterMs - TOLERANCE_MS;
+  const minMs = ms - jitterMs - TOLERANCE_MS;
   return linkFault(target, link, 'latency', ` ${ms} ms${jitterMs > 0 ? ` ± ${jitterMs} ms` : ''}`, {
     toxic: { type: 'latency', attributes: { latency: ms, jitter: jitterMs } },
     look: { timeoutMs: PROBE_TIMEOUT_MS + 2 * (ms + jitterMs) },
     missing({ asked, answered }, { from, to }) {
       const baselineMs = target.network.baselineMs(from, to);
-      if (asked !== undefined && !(Number(asked.roundTripMs) >= leastMs + baselineMs)) {
+      if (asked !== undefined && !(Number(asked.roundTripMs) >= minMs + baselineMs)) {
         return `the round trip from ${from} to ${to} took ${asked.roundTripMs?.toFixed(1)} ms, which does not show the added latency`;
       }
-      if (answered !== undefined && !(Number(answered.firstFrameMs) >= leastMs + baselineMs / 2)) {
+      if (answered !== undefined && !(Number(answered.firstFrameMs) >= minMs + baselineMs / 2)) {
         return `data from ${from} reached ${to} in ${answered.firstFrameMs?.toFixed(1)} ms, which does not show the added latency`;
       }
       return undefined;
@@ -148,12 +148,12 @@ export function bandwidth(target: ChaosTarget, options: BandwidthOptions): Fault
   }
   // 1 KB/s is 1 byte per millisecond.
   const padding = Math.min(kbPerSecond * PROBE_TRANSFER_MS, 4_000_000);
-  const leastMs = padding / kbPerSecond / 2;
+  const minMs = padding / kbPerSecond / 2;
   return linkFault(target, link, 'bandwidth', ` ${kbPerSecond} KB/s`, {
     toxic: { type: 'bandwidth', attributes: { rate: kbPerSecond } },
     look: { timeoutMs: PROBE_TIMEOUT_MS + 2 * PROBE_TRANSFER_MS, padding },
     missing({ asked }, { from, to }) {
-      if (asked === undefined || Number(asked.roundTripMs) >= leastMs + target.network.baselineMs(from, to))
+      if (asked === undefined || Number(asked.roundTripMs) >= minMs + target.network.baselineMs(from, to))
         return undefined;
       return `${padding} bytes from ${from} to ${to} took ${asked.roundTripMs?.toFixed(1) ?? 'for ever'} ms`;
     },

@@ -196,13 +196,13 @@ export async function healNode(address: string, credentials?: Credentials): Prom
 
 /** Describes a node's active faults, or returns undefined if it has none. */
 export function healthText({ clockErrorMs, driftPpm, stalled, writeDelayMs }: ChaosState): string | undefined {
-  const said = [
+  const text = [
     ...(clockErrorMs === 0 ? [] : [`clock ${clockErrorMs > 0 ? '+' : ''}${Math.round(clockErrorMs)} ms`]),
     ...(driftPpm === 0 ? [] : [`clock drifts ${driftPpm / 10_000} %`]),
     ...(stalled ? ['disk stalled'] : []),
     ...(writeDelayMs === 0 ? [] : [`disk ${writeDelayMs} ms slower`]),
   ];
-  return said.length === 0 ? undefined : said.join(', ');
+  return text.length === 0 ? undefined : text.join(', ');
 }
 
 /** Returns the node's direct address, which bypasses the proxies. */

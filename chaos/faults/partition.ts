@@ -16,7 +16,7 @@ export function partition(target: ChaosTarget, expression: string, label = newLa
     label,
     toxic: { type: 'timeout', attributes: { timeout: 0 } },
     look: { timeoutMs: SILENCE_MS },
-    missing: (sight, cut) => problemOf(target, cuts, cut, sight),
+    missing: (probeResult, cut) => problemOf(target, cuts, cut, probeResult),
   });
 }
 
@@ -29,13 +29,13 @@ async function problemOf(
   target: ChaosTarget,
   cuts: readonly Pair[],
   cut: Pair,
-  sight: LinkProbeResult,
+  probeResult: LinkProbeResult,
 ): Promise<string | undefined> {
   const { from, to } = cut;
-  if (sight.asked?.roundTripMs !== undefined) return `${to} still responds to ${from}`;
-  if (sight.answered?.firstFrameMs !== undefined) return `${to} still receives data from ${from}`;
+  if (probeResult.asked?.roundTripMs !== undefined) return `${to} still responds to ${from}`;
+  if (probeResult.answered?.firstFrameMs !== undefined) return `${to} still receives data from ${from}`;
   const isBothWays = cuts.some((other) => isSamePair(other, { from: to, to: from }));
-  return isBothWays ? undefined : oneWayProblem(target, cut, sight);
+  return isBothWays ? undefined : oneWayProblem(target, cut, probeResult);
 }
 
 /**
@@ -45,11 +45,11 @@ async function problemOf(
 async function oneWayProblem(
   target: ChaosTarget,
   { from, to }: Pair,
-  sight: LinkProbeResult,
+  probeResult: LinkProbeResult,
 ): Promise<string | undefined> {
   if (credentialsOf(target).tls !== undefined || target.look !== undefined) return undefined;
-  if (sight.asked === undefined || sight.asked.firstFrameMs !== undefined) return undefined;
-  const hurt = await target.network.toxics();
-  const isHurt = hurt.some((toxic) => target.network.affects(toxic, { from: to, to: from }));
-  return isHurt ? undefined : `the reverse direction, ${to} > ${from}, is also blocked`;
+  if (probeResult.asked === undefined || probeResult.asked.firstFrameMs !== undefined) return undefined;
+  const toxics = await target.network.toxics();
+  const isAffected = toxics.some((toxic) => target.network.affects(toxic, { from: to, to: from }));
+  return isAffected ? undefined : `the reverse direction, ${to} > ${from}, is also blocked`;
 }

@@ -113,17 +113,17 @@ export async function probeLink(
   to: string,
   options: PathProbeOptions,
 ): Promise<LinkProbeResult> {
-  const look = target.look ?? http2Probe(target);
+  const probe = target.look ?? http2Probe(target);
   const { network } = target;
   const ends = [from, to].filter((id) => network.nodes.includes(id));
   // Allow for the distance between zones: one round trip for the request and one for a TLS handshake.
   const proxied = { ...options, timeoutMs: options.timeoutMs + 2 * network.baselineMs(from, to) };
   const [asked, answered, bare] = await Promise.all([
-    ends.includes(to) ? look(from, to, proxied) : undefined,
-    ends.includes(from) ? look(to, from, proxied) : undefined,
-    Promise.all(ends.map((id) => look(undefined, id, { timeoutMs: options.timeoutMs }))),
+    ends.includes(to) ? probe(from, to, proxied) : undefined,
+    ends.includes(from) ? probe(to, from, proxied) : undefined,
+    Promise.all(ends.map((id) => probe(undefined, id, { timeoutMs: options.timeoutMs }))),
   ]);
-  return { asked, answered, nodesAnswer: bare.every((sight) => sight?.roundTripMs !== undefined) };
+  return { asked, answered, nodesAnswer: bare.every((probeResult) => probeResult?.roundTripMs !== undefined) };
 }
 
 function http2Probe(target: ChaosTarget): PathProbe {

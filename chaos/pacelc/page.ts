@@ -44,8 +44,8 @@ function nameOf({ level, condition, side }: Cell): string {
   return `${level}, ${side === 'all' ? network : side}`;
 }
 
-const LEAST_MS = 0.1;
-const MOST_MS = 10_000;
+const MIN_MS = 0.1;
+const MAX_MS = 10_000;
 
 function latencyBars({ p50Ms, p99Ms }: Cell): string {
   if (p50Ms === null || p99Ms === null) return '<span class="none">no answer</span>';
@@ -63,7 +63,7 @@ function staleBars({ staleShare, staleMaxMs }: Cell): string {
 }
 
 function logShare(ms: number): number {
-  return Math.min(1, Math.max(0.01, Math.log(ms / LEAST_MS) / Math.log(MOST_MS / LEAST_MS)));
+  return Math.min(1, Math.max(0.01, Math.log(ms / MIN_MS) / Math.log(MAX_MS / MIN_MS)));
 }
 
 function bar(share: number, shade: 'light' | 'dark'): string {

@@ -47,10 +47,10 @@ const { values } = parseArgs({
 
 async function main(): Promise<number> {
   const [seconds, seed, burst] = [values.seconds, values.seed, values.burst].map(Number) as [number, number, number];
-  if (values.help) return said(HELP, 0);
+  if (values.help) return printAndReturn(HELP, 0);
   const { policy, engine } = values;
   const isUsable = seconds >= 1 && seconds <= 600 && Number.isInteger(seed) && burst >= 0;
-  if (!isUsable || !policy.every(isPolicy) || !isEngine(engine)) return said(HELP, 2);
+  if (!isUsable || !policy.every(isPolicy) || !isEngine(engine)) return printAndReturn(HELP, 2);
   const matrix = await measureMatrix({
     policies: policiesOn(engine, policy),
     engines: engine === 'fulcrum' ? [engine] : ['fulcrum', engine],
@@ -99,12 +99,12 @@ function rounded(_name: string, value: unknown): unknown {
   return typeof value === 'number' && !Number.isInteger(value) ? Number(value.toFixed(4)) : value;
 }
 
-function said(text: string, code: number): number {
+function printAndReturn(text: string, code: number): number {
   (code === 0 ? process.stdout : process.stderr).write(`${text}\n`);
   return code;
 }
 
 process.exitCode = await main().catch((error: unknown) => {
-  if (error instanceof FulcrumError) return said(error.message, 2);
+  if (error instanceof FulcrumError) return printAndReturn(error.message, 2);
   throw error;
 });

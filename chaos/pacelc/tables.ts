@@ -58,10 +58,10 @@ export function heldText({ verdict, looksLinearizable, claimed, side, staleShare
   const missedWrites = (staleShare ?? 0) > 0 || lostKeys > 0;
   const claimsOverlap = claimed.linearizable + claimed.quorum > 0;
   if (verdict === 'valid' && side !== 'all' && claimsOverlap && missedWrites) return 'this side only';
-  const said = verdict === 'valid' ? 'yes' : verdict === 'invalid' ? 'NO' : 'undecided';
+  const text = verdict === 'valid' ? 'yes' : verdict === 'invalid' ? 'NO' : 'undecided';
   const claimsLess = claimed.quorum > 0 || claimed.eventual > 0;
-  if (looksLinearizable === null || !claimsLess) return said;
-  return `${said}; ${looksLinearizable && !missedWrites ? 'looked linearizable' : 'was not linearizable'}`;
+  if (looksLinearizable === null || !claimsLess) return text;
+  return `${text}; ${looksLinearizable && !missedWrites ? 'looked linearizable' : 'was not linearizable'}`;
 }
 
 function staleText({ staleShare, warnedShare }: Cell): string {

@@ -4,7 +4,7 @@ import { ApiError, badBody, fieldOf, fieldsOf } from './requests.js';
 
 interface WantedProxy {
   readonly name: string;
-  readonly place: ProxyAddresses;
+  readonly addresses: ProxyAddresses;
   readonly enabled: boolean;
 }
 
@@ -29,9 +29,9 @@ export class Proxies {
   }
 
   async create(body: unknown): Promise<Proxy> {
-    const { name, place, enabled } = wanted(body, '');
+    const { name, addresses, enabled } = wanted(body, '');
     if (this.#proxies.has(name)) throw new ApiError('proxy already exists', 409);
-    return this.#add(new Proxy(name, place), enabled);
+    return this.#add(new Proxy(name, addresses), enabled);
   }
 
   /** Creates or replaces the listed proxies. A proxy whose addresses are unchanged is kept, with its toxics. */
@@ -50,8 +50,8 @@ export class Proxies {
   async update(name: string, body: unknown): Promise<Proxy> {
     const proxy = this.find(name);
     const fields = fieldsOf(body);
-    const listen = fieldOf(fields, 'listen', proxy.place.listen);
-    const upstream = fieldOf(fields, 'upstream', proxy.place.upstream);
+    const listen = fieldOf(fields, 'listen', proxy.addresses.listen);
+    const upstream = fieldOf(fields, 'upstream', proxy.addresses.upstream);
     await proxy.update({ listen, upstream }, fieldOf(fields, 'enabled', proxy.enabled));
     return proxy;
   }
@@ -74,11 +74,11 @@ export class Proxies {
     await Promise.all(this.all.map((proxy) => proxy.stop()));
   }
 
-  async #addOrReplace({ name, place, enabled }: WantedProxy): Promise<Proxy> {
+  async #addOrReplace({ name, addresses, enabled }: WantedProxy): Promise<Proxy> {
     const existing = this.#proxies.get(name);
-    if (existing?.differs(place) === false) return existing;
+    if (existing?.differs(addresses) === false) return existing;
     await existing?.stop();
-    return this.#add(new Proxy(name, place), enabled);
+    return this.#add(new Proxy(name, addresses), enabled);
   }
 
   async #add(proxy: Proxy, enabled: boolean): Promise<Proxy> {
@@ -96,5 +96,5 @@ function wanted(body: unknown, where: string): WantedProxy {
   const enabled = fieldOf<boolean>(fields, 'enabled', true);
   if (name === '') throw new ApiError(`missing required field: name${where}`, 400);
   if (upstream === '') throw new ApiError(`missing required field: upstream${where}`, 400);
-  return { name, place: { listen, upstream }, enabled };
+  return { name, addresses: { listen, upstream }, enabled };
 }

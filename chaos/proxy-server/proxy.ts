@@ -19,7 +19,7 @@ export class Proxy {
 
   constructor(
     readonly name: string,
-    public place: ProxyAddresses,
+    public addresses: ProxyAddresses,
   ) {}
 
   get enabled(): boolean {
@@ -35,20 +35,20 @@ export class Proxy {
   /** The proxy's JSON representation. Toxiproxy also includes an empty `Logger` field. */
   get view(): object {
     const { name, enabled, toxics } = this;
-    return { name, ...this.place, enabled, Logger: {}, toxics: toxics.map(viewOf) };
+    return { name, ...this.addresses, enabled, Logger: {}, toxics: toxics.map(viewOf) };
   }
 
   /** Returns whether these addresses differ from the current ones. Throws if `listen` is invalid. */
   differs({ listen, upstream }: ProxyAddresses): boolean {
-    return this.place.listen !== formatAddress(listenAddress(listen)) || this.place.upstream !== upstream;
+    return this.addresses.listen !== formatAddress(listenAddress(listen)) || this.addresses.upstream !== upstream;
   }
 
   async start(): Promise<void> {
     if (this.#server !== undefined) return;
-    const { host, port } = listenAddress(this.place.listen);
+    const { host, port } = listenAddress(this.addresses.listen);
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, (client) => {
       const connection: Connection = new Connection(client, {
-        upstream: upstreamAddress(this.place.upstream),
+        upstream: upstreamAddress(this.addresses.upstream),
         toxics: () => this.#toxics,
         closed: () => this.#connections.delete(connection),
       });
@@ -63,7 +63,10 @@ export class Proxy {
       throw new ApiError(`listen tcp ${formatAddress({ host, port })}: bind: ${reason}`, 500);
     }
     this.#server = server;
-    this.place = { ...this.place, listen: formatAddress({ host, port: (server.address() as AddressInfo).port }) };
+    this.addresses = {
+      ...this.addresses,
+      listen: formatAddress({ host, port: (server.address() as AddressInfo).port }),
+    };
   }
 
   /** Stops listening and closes all connections. */
@@ -76,10 +79,10 @@ export class Proxy {
     await once(server, 'close');
   }
 
-  async update(place: ProxyAddresses, enabled: boolean): Promise<void> {
-    if (this.differs(place)) {
+  async update(addresses: ProxyAddresses, enabled: boolean): Promise<void> {
+    if (this.differs(addresses)) {
       await this.stop();
-      this.place = place;
+      this.addresses = addresses;
     }
     if (enabled) await this.start();
     else await this.stop();

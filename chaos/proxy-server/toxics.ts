@@ -78,7 +78,7 @@ const bandwidth: ToxicKind = {
   async pass(flow, chunk, { rate = 0 }) {
     for (let rest = chunk.data; rest.length > 0;) {
       const partMs = Math.min(rest.length / rate, PART_MS);
-      const slept = await (rate > 0 ? sleepOff(flow, partMs) : flow.sleep(FOR_EVER_MS));
+      const slept = await (rate > 0 ? sleepCompensated(flow, partMs) : flow.sleep(FOR_EVER_MS));
       const part = slept ? rest.subarray(0, rate * PART_MS) : rest;
       await flow.write({ ...chunk, data: part });
       rest = rest.subarray(part.length);
@@ -87,7 +87,7 @@ const bandwidth: ToxicKind = {
 };
 
 /** Sleeps for `ms`, carrying the timing error over to the next call because timers have only 1 ms resolution. */
-async function sleepOff(flow: Flow, ms: number): Promise<boolean> {
+async function sleepCompensated(flow: Flow, ms: number): Promise<boolean> {
   const owedMs = (flow.state['owedMs'] ?? 0) + ms;
   const startMs = performance.now();
   const slept = owedMs < 1 || (await flow.sleep(owedMs));
@@ -140,7 +140,7 @@ const slicer: ToxicKind = {
   async pass(flow, chunk, attributes) {
     for (const { from, to } of cuts(0, chunk.data.length, attributes, 0)) {
       await flow.write({ ...chunk, data: chunk.data.subarray(from, to) });
-      if (await sleepOff(flow, attributes['delay']! / 1_000)) continue;
+      if (await sleepCompensated(flow, attributes['delay']! / 1_000)) continue;
       if (to < chunk.data.length) await flow.write({ ...chunk, data: chunk.data.subarray(to) });
       return;
     }

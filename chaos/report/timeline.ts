@@ -124,6 +124,6 @@ function scaleOf(operations: readonly WindowOperation[]): {
   const moments = [...new Set(operations.flatMap(({ operation: { start, end } }) => [start, end]))].sort(
     (a, b) => a - b,
   );
-  const places = new Map(moments.map((moment, place) => [moment, place]));
-  return { at: (moment) => places.get(moment)!, ticks: moments.length };
+  const indexes = new Map(moments.map((moment, index) => [moment, index]));
+  return { at: (moment) => indexes.get(moment)!, ticks: moments.length };
 }

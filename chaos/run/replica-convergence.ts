@@ -36,7 +36,7 @@ export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number)
     members?.placement ? members : { nodes: [...reader.clients.keys()], replicas: reader.replicas },
   );
   const { late = [] } = reader;
-  const homes = (key: string): readonly string[] => ring.homeReplicas(key).filter((node) => !late.includes(node));
+  const homes = (key: string): readonly string[] => ring.replicasOf(key).filter((node) => !late.includes(node));
   const startMs = historyTimeMs();
   for (;;) {
     const dumps = await Promise.all(

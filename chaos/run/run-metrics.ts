@@ -103,7 +103,7 @@ export function stalenessOf(
   return {
     reads: staleMs.length,
     staleReads: staleMs.filter((ms) => ms > 0).length,
-    staleMaxMs: staleMs.reduce((most, ms) => Math.max(most, ms), 0),
+    staleMaxMs: staleMs.reduce((max, ms) => Math.max(max, ms), 0),
   };
 }
 

@@ -37,12 +37,12 @@ interface Draft {
 type Read = (draft: Draft, words: readonly string[], line: number) => string | undefined;
 
 const number =
-  (name: 'nodes' | 'replicas' | 'seconds', most: number): Read =>
+  (name: 'nodes' | 'replicas' | 'seconds', max: number): Read =>
   (draft, words) => {
     const given = Number(words[0]);
-    const fits = words.length === 1 && Number.isInteger(given) && given >= 1 && given <= most;
+    const fits = words.length === 1 && Number.isInteger(given) && given >= 1 && given <= max;
     if (fits) draft[name] = given;
-    return fits ? undefined : `"${name}" takes a number from 1 to ${most}`;
+    return fits ? undefined : `"${name}" takes a number from 1 to ${max}`;
   };
 
 const HEADS: Readonly<Record<string, Read>> = {

@@ -59,13 +59,13 @@ export async function startInstalled(program: string, options: ProcessOptions): 
       return (await getJson(`127.0.0.1:${port}`, '/version'))?.status === 200 ? true : undefined;
     }, START_TIMEOUT_MS);
     // Toxiproxy keeps running if its port is taken, so the response may be from another instance. Check the log.
-    const said = readFileSync(options.logFile, 'utf8');
-    if (answered === true && !said.includes('address already in use')) {
+    const output = readFileSync(options.logFile, 'utf8');
+    if (answered === true && !output.includes('address already in use')) {
       return Object.assign(started, { url: `http://127.0.0.1:${port}` });
     }
     await killAndWait(started);
     if (attempt === PORT_ATTEMPTS)
-      throw retryableRefusal('UNAVAILABLE', `${program} did not answer at port ${port}: ${said.trim()}`);
+      throw retryableRefusal('UNAVAILABLE', `${program} did not answer at port ${port}: ${output.trim()}`);
   }
 }
 

@@ -164,24 +164,24 @@ interface PreferredPorts {
 export async function choosePorts(
   count: number,
   existing: Topology | undefined,
-  wishes: PreferredPorts,
+  preferredPorts: PreferredPorts,
 ): Promise<ChosenPorts> {
   const chosen = new Set<number>();
   const moved: MovedPort[] = [];
-  const choose = async (server: 'gRPC' | 'HTTP', index: number, wish: number): Promise<number> => {
-    const used = await nextFreePort(wish, chosen);
+  const choose = async (server: 'gRPC' | 'HTTP', index: number, preferredPort: number): Promise<number> => {
+    const used = await nextFreePort(preferredPort, chosen);
     chosen.add(used);
-    if (used !== wish) moved.push({ index, server, taken: wish, used });
+    if (used !== preferredPort) moved.push({ index, server, taken: preferredPort, used });
     return used;
   };
   const grpc: number[] = [];
   const http: number[] = [];
   for (let i = 0; i < count; i += 1) {
     const before = existing?.nodes[i];
-    const grpcBefore = wishes.grpcFirst === undefined ? parseAddress(before?.address)?.port : undefined;
-    const httpBefore = wishes.httpFirst === undefined ? parseAddress(before?.http)?.port : undefined;
-    grpc.push(await choose('gRPC', i, grpcBefore ?? (wishes.grpcFirst ?? GRPC_PORT_FIRST) + i));
-    http.push(await choose('HTTP', i, httpBefore ?? (wishes.httpFirst ?? HTTP_PORT_FIRST) + i));
+    const grpcBefore = preferredPorts.grpcFirst === undefined ? parseAddress(before?.address)?.port : undefined;
+    const httpBefore = preferredPorts.httpFirst === undefined ? parseAddress(before?.http)?.port : undefined;
+    grpc.push(await choose('gRPC', i, grpcBefore ?? (preferredPorts.grpcFirst ?? GRPC_PORT_FIRST) + i));
+    http.push(await choose('HTTP', i, httpBefore ?? (preferredPorts.httpFirst ?? HTTP_PORT_FIRST) + i));
   }
   return { grpc, http, moved };
 }

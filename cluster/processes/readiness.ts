@@ -34,16 +34,16 @@ export async function readinessAt<Said extends Readiness = Readiness>(http: stri
 }
 
 /** Returns a string that changes as a node starts, scans or recovers keys, so that callers can extend their timeout. */
-export function progressOf(said: Readiness | undefined): string {
-  if (said?.startup !== undefined) return JSON.stringify(said.startup);
-  return said === undefined ? '' : `${said.repair.keysScanned} scanned, ${said.repair.mended} repaired`;
+export function progressOf(readiness: Readiness | undefined): string {
+  if (readiness?.startup !== undefined) return JSON.stringify(readiness.startup);
+  return readiness === undefined ? '' : `${readiness.repair.keysScanned} scanned, ${readiness.repair.mended} repaired`;
 }
 
 /** The node state to wait for. `listening` means that the node serves gRPC but may not reach a majority. */
 export type StartupStage = 'ready' | 'listening';
 
-export function hasReached(said: Readiness, stage: StartupStage): boolean {
-  return said.ready || (stage === 'listening' && said.startup === undefined);
+export function hasReached(readiness: Readiness, stage: StartupStage): boolean {
+  return readiness.ready || (stage === 'listening' && readiness.startup === undefined);
 }
 
 /**
@@ -61,13 +61,13 @@ export async function awaitReady(
   const ready = await waitFor(
     async () => {
       if (child.exit !== undefined) return 'ended';
-      const said = await readinessAt(child.node.http);
+      const readiness = await readinessAt(child.node.http);
       // Check the pid, because another process may hold the port.
-      if (said?.pid !== child.pid) return undefined;
-      if (hasReached(said, until)) return 'ready';
-      reason = String(said.reason);
-      onNotReady?.(said.reason);
-      progress = progressOf(said);
+      if (readiness?.pid !== child.pid) return undefined;
+      if (hasReached(readiness, until)) return 'ready';
+      reason = String(readiness.reason);
+      onNotReady?.(readiness.reason);
+      progress = progressOf(readiness);
       return undefined;
     },
     timeoutMs,
@@ -123,8 +123,8 @@ export async function awaitLinks(
 
 /** Returns the peers that this node can reach, or undefined if the node does not respond. */
 async function reachablePeers(node: LinkedNode): Promise<ReadonlySet<string> | undefined> {
-  const said = await readinessAt(node.http);
+  const readiness = await readinessAt(node.http);
   // Another program may have taken the port of a node that is down.
-  if (said?.node !== node.id || said.startup !== undefined) return undefined;
-  return new Set(said.peers.filter((peer) => peer.reachable).map((peer) => peer.id));
+  if (readiness?.node !== node.id || readiness.startup !== undefined) return undefined;
+  return new Set(readiness.peers.filter((peer) => peer.reachable).map((peer) => peer.id));
 }

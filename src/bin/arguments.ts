@@ -75,11 +75,11 @@ export function addClient(command: Command): Command {
   );
 }
 
-export function wholeNumber(least: number, most: number): (text: string) => number {
+export function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
     const number = Number(text);
-    if (/^[0-9]+$/.test(text) && number >= least && number <= most) return number;
-    throw new InvalidArgumentError(`The value must be a whole number from ${least} to ${most}.`);
+    if (/^[0-9]+$/.test(text) && number >= min && number <= max) return number;
+    throw new InvalidArgumentError(`The value must be a whole number from ${min} to ${max}.`);
   };
 }
 

@@ -54,8 +54,8 @@ export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator
 }
 
 function tooLong(number: number): FulcrumError {
-  const most = `${LINE_BYTES_MAX / 1024 / 1024} MiB`;
-  return invalidArgument(`Line ${number} is longer than ${most}. Check that the file has one record per line.`);
+  const max = `${LINE_BYTES_MAX / 1024 / 1024} MiB`;
+  return invalidArgument(`Line ${number} is longer than ${max}. Check that the file has one record per line.`);
 }
 
 export interface Pair {

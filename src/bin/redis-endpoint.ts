@@ -40,8 +40,8 @@ export async function openRedisEndpoint(
   };
   try {
     await check(nobody);
-    const parts = { client: nobody, users, clock: systemClock, random: systemRandom, version: packageVersion() };
-    const server = await startRedisServer({ ...parts, ...where });
+    const deps = { client: nobody, users, clock: systemClock, random: systemRandom, version: packageVersion() };
+    const server = await startRedisServer({ ...deps, ...where });
     const close = async (): Promise<void> => {
       await server.close();
       await leave();

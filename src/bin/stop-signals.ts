@@ -7,10 +7,10 @@ export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  */
 export function waitForStopSignal(again?: (signal: string) => void): Promise<string> {
   return new Promise((resolve) => {
-    let isTold = false;
+    let wasSignalled = false;
     const onSignal = (signal: string): void => {
-      if (isTold) return again?.(signal);
-      isTold = true;
+      if (wasSignalled) return again?.(signal);
+      wasSignalled = true;
       resolve(signal);
     };
     for (const signal of STOP_SIGNALS) process[again === undefined ? 'once' : 'on'](signal, onSignal);

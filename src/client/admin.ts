@@ -146,7 +146,7 @@ export class Admin {
       isClosed: () => this.#isClosed,
       status: () => this.status(),
       ask: (nodes) => this.#readyOf(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS),
-      look: () => this.#members(),
+      fetchMembers: () => this.#members(),
       onWaiting: options.onWaiting,
     };
     return runMemberChange(cluster, change, timeoutMs, onProgress);
@@ -313,7 +313,7 @@ function nameOf({ key, discarded }: ReportedConflict): string {
  */
 function mergeReports(a: ReportedConflict, b: ReportedConflict): ReportedConflict {
   const [first, second] = a.seenAtMs <= b.seenAtMs ? [a, b] : [b, a];
-  const surer = second.certain && !first.certain ? second : first;
+  const moreCertain = second.certain && !first.certain ? second : first;
   const heldBy = [...new Set([...first.heldBy, ...second.heldBy])].sort();
-  return { ...first, winner: surer.winner, certain: surer.certain, heldBy };
+  return { ...first, winner: moreCertain.winner, certain: moreCertain.certain, heldBy };
 }

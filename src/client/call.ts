@@ -107,7 +107,7 @@ export abstract class Call extends ListEntry {
   /** Whether the call has been queued for a node's rate limit. */
   wasPaced = false;
   /** True if the call belongs to a batch that has already started, such as a later key of `getMany`. */
-  isSequel = false;
+  continuesBatch = false;
   /** Whether the call had to wait in the client's queue before it was sent. */
   wasQueued = false;
   /** Calls in flight when this one was admitted, including itself. */
@@ -117,11 +117,11 @@ export abstract class Call extends ListEntry {
   /** How many of this call's retries and hedged requests count against the client's limit on concurrent retries. */
   extra = 0;
   /** Whether the call may still wait, instead of failing, when the retry budget is exhausted. It may do so once. */
-  isPatient = true;
+  mayWaitForBudget = true;
   /** The error of the call's last attempt, kept during the backoff before the next attempt. */
   failure: FulcrumError | null = null;
   /** True if the retry budget has not yet granted this call's next retry. */
-  isOwing = false;
+  awaitsRetryBudget = false;
   /** The caller's abort signal, set while `Aborts` listens to it. */
   signal: AbortSignal | null = null;
   /** The index of `callClass` in {@link CALL_CLASSES}. */
@@ -164,7 +164,7 @@ export abstract class Call extends ListEntry {
   }
 
   /** Whether the node understands this call's request. */
-  isSupportedBy(_carrier: AttemptChannel): boolean {
+  isSupportedBy(_channel: AttemptChannel): boolean {
     return true;
   }
 
@@ -183,7 +183,7 @@ export abstract class Call extends ListEntry {
   abstract answer(reply: Reply): boolean;
   abstract fail(error: FulcrumError): void;
   /** Discards a write's operation ID, so that its retry gets a new one. Returns false if the call cannot do so. */
-  startOver(): boolean {
+  restartWithNewId(): boolean {
     return false;
   }
 
@@ -197,7 +197,7 @@ export abstract class Call extends ListEntry {
   }
 
   /** Returns the newest timestamp in the reply, which later writes must exceed, or 0 if it has none. */
-  timeIn(_reply: Reply): Micros {
+  newestTimeIn(_reply: Reply): Micros {
     return 0;
   }
 
@@ -220,7 +220,7 @@ export class Attempt implements PipeRequest {
 
   constructor(
     readonly call: Call,
-    readonly carrier: AttemptChannel,
+    readonly channel: AttemptChannel,
     public request: Request,
     /** The timeout of this attempt, in milliseconds. */
     public waitLimitMs: number,

@@ -41,7 +41,7 @@ export interface ClientDeps extends Omit<EngineDeps, 'client'> {
   /** Receives warnings about the application's arguments. Default: they are discarded. */
   readonly warn?: Warn;
   /** For a client embedded in a node: reads the local replica synchronously, or returns undefined if it cannot. */
-  readonly atHand?: (key: string) => ValueReply | undefined;
+  readonly readLocal?: (key: string) => ValueReply | undefined;
 }
 
 /**
@@ -63,13 +63,13 @@ export class Client extends KeyCalls {
   /** The in-process cache, or undefined unless `connect` was given `nearCache`. This client's writes update it. */
   readonly nearCache: NearCache | undefined;
 
-  private constructor(settings: Settings, engine: Engine, parts: ClientDeps) {
-    super(settings, engine, parts);
+  private constructor(settings: Settings, engine: Engine, deps: ClientDeps) {
+    super(settings, engine, deps);
     this.#settings = settings;
     this.#engine = engine;
-    this.#deps = parts;
+    this.#deps = deps;
     if (settings.nearCache !== undefined) {
-      this.nearCache = new NearCache(settings.nearCache, { ...parts, nodes: engine.nodes, dispatch: this.dispatch });
+      this.nearCache = new NearCache(settings.nearCache, { ...deps, nodes: engine.nodes, dispatch: this.dispatch });
       this.dispatch.cache = this.nearCache;
       // A user whose access was revoked must not keep reading cached values.
       engine.events.listen(({ kind }) => {
@@ -77,28 +77,28 @@ export class Client extends KeyCalls {
       });
     }
     this.#locks = new Locks({
-      ...parts,
+      ...deps,
       calls: { ...lockCalls(this.dispatch, 'lock'), watch: (options) => this.watch(options) },
       leaseCalls: lockCalls(this.dispatch, 'lease'),
       clusterClock: engine.nodes.clusterClock,
     });
-    this.#scanner = new Scanner(settings, { ...parts, engine });
+    this.#scanner = new Scanner(settings, { ...deps, engine });
     const { cursorSecret } = settings;
-    this.#watches = new Watches({ ...parts, transport: parts.changes, engine, dispatch: this.dispatch, cursorSecret });
+    this.#watches = new Watches({ ...deps, transport: deps.changes, engine, dispatch: this.dispatch, cursorSecret });
     if (settings.nearCache?.watch === true) this.#watches.follow(cacheInvalidator(this.nearCache!));
   }
 
   /** Internal: use `connect`. Rejects with UNAVAILABLE if no node is reachable. */
-  static async open(settings: Settings, parts: ClientDeps): Promise<Client> {
-    const client = { node: settings.name, incarnation: parts.random.hex64() };
-    const engine = new Engine(settings, { ...parts, client });
+  static async open(settings: Settings, deps: ClientDeps): Promise<Client> {
+    const client = { node: settings.name, incarnation: deps.random.hex64() };
+    const engine = new Engine(settings, { ...deps, client });
     try {
       await engine.nodes.connect();
     } catch (error) {
       await engine.close();
       throw error;
     }
-    return new Client(settings, engine, parts);
+    return new Client(settings, engine, deps);
   }
 
   /** The cluster's name, policy and nodes, as currently known to this client. */
@@ -234,7 +234,7 @@ export class Client extends KeyCalls {
    * Internal, for `recordHistory`: returns versions of `update` and `lock` that report each underlying read and write
    * to `tap`. They share this client's connections and stop when it closes.
    */
-  tapped(tap: CallTap): Pick<Client, 'update' | 'lock'> {
+  withTap(tap: CallTap): Pick<Client, 'update' | 'lock'> {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
     client.dispatch.cache = this.nearCache;
     client.dispatch.tap = tap;
@@ -243,21 +243,21 @@ export class Client extends KeyCalls {
   }
 
   /** Internal: the ID of the node that embeds this client, if any. */
-  get own(): string | undefined {
-    return this.#settings.own;
+  get localNodeId(): string | undefined {
+    return this.#settings.localNodeId;
   }
 
   /** Internal, for the Redis endpoint: reads the local replica at ONE. Returns undefined if `get` must be used. */
-  atHand(key: string, level?: Level): LocalReadResult | undefined {
-    const { atHand, codec } = this.#deps;
-    if (atHand === undefined || (level ?? this.dispatch.level(ANY_LEVEL)) !== 'ONE') return undefined;
-    const reply = atHand(key);
+  readLocal(key: string, level?: Level): LocalReadResult | undefined {
+    const { readLocal, codec } = this.#deps;
+    if (readLocal === undefined || (level ?? this.dispatch.level(ANY_LEVEL)) !== 'ONE') return undefined;
+    const reply = readLocal(key);
     return reply && new LocalReadResult(reply, codec);
   }
 
   /** Internal, for the Redis endpoint: reports changed keys without values. Returns a function that unsubscribes. */
-  followKeys(listener: KeyListener): () => void {
-    return this.#watches.followUserKeys(listener);
+  subscribeToKeys(listener: KeyListener): () => void {
+    return this.#watches.subscribeToUserKeys(listener);
   }
 
   /**
@@ -269,6 +269,26 @@ export class Client extends KeyCalls {
       { engine: this.#engine, clock: this.#deps.clock, codec: this.#deps.codec },
       { timeoutMs: this.#settings.timeoutMs, ...options },
     );
+  }
+
+  /** @deprecated Internal. Use `recordHistory` from `fulcrum-kv/chaos` to record calls. */
+  tapped(tap: CallTap): Pick<Client, 'update' | 'lock'> {
+    return this.withTap(tap);
+  }
+
+  /** @deprecated Internal. Always undefined for a client from `connect`. */
+  get own(): string | undefined {
+    return this.localNodeId;
+  }
+
+  /** @deprecated Internal. Use {@link get} at level ONE. */
+  atHand(key: string, level?: Level): LocalReadResult | undefined {
+    return this.readLocal(key, level);
+  }
+
+  /** @deprecated Internal. Use {@link watch}. */
+  followKeys(listener: KeyListener): () => void {
+    return this.subscribeToKeys(listener);
   }
 
   /** Frees locks, waits for calls in flight, then closes the connections. Later calls fail with UNAVAILABLE. */

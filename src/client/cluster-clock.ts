@@ -56,7 +56,7 @@ export class ClusterClock {
     if (sample.offset !== known?.offset) this.#offset = lowerMedian(samples.map(({ offset }) => offset));
     const limit = this.#offset + CLOCK_BOUND;
     this.#latestOffset = Math.max(...samples.map(({ offset, high }) => Math.min(offset, limit) + (high - offset)));
-    this.follow(clock, receivedMs);
+    this.advancePast(clock, receivedMs);
   }
 
   /** Returns the best estimate of the cluster's time, in whole milliseconds since 1970. */
@@ -73,7 +73,7 @@ export class ClusterClock {
    * Gives later operations a timestamp above `time`. Returns false and ignores `time` if it is beyond the allowed clock
    * skew (docs/protocol.md rule 1), because replicas would then refuse all of this client's writes.
    */
-  follow(time: Micros, nowMs: number): boolean {
+  advancePast(time: Micros, nowMs: number): boolean {
     if (!(time > this.#seen)) return true;
     if (time > this.#estimate(nowMs) + CLOCK_BOUND) return false;
     this.#seen = time;

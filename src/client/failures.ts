@@ -198,15 +198,15 @@ export interface OpenBreakers {
  */
 export function aborted(call: CallSummary, reason: unknown): FulcrumError {
   const definite = !call.mutates || call.unresolved === 0;
-  const fate = definite
+  const outcome = definite
     ? 'Nothing was changed'
     : 'It was sent and may have been applied, or may still be; call client.resolve(key, error.operation) to find out';
-  const message = `the ${call.title} was aborted by its caller. ${fate}`;
+  const message = `the ${call.title} was aborted by its caller. ${outcome}`;
   return new FulcrumError({ code: 'ABORTED', message, definite, retryable: false }, { cause: reason });
 }
 
 /** Returns the error for a call refused by the client's own rate limit. `reason` is the throttle's error. */
-export function throttledHere(call: CallSummary, reason: unknown): FulcrumError {
+export function throttledByClient(call: CallSummary, reason: unknown): FulcrumError {
   const known = reason instanceof FulcrumError ? reason : undefined;
   const message = `the ${call.title} was not sent: ${known?.message ?? String(reason)}`;
   const { retryAfterMs } = known ?? {};

@@ -45,13 +45,13 @@ export abstract class KeyCalls {
   protected constructor(
     settings: Settings,
     engine: Engine,
-    parts: Omit<UpdateContext, 'dispatch' | 'contention'> & { readonly warn?: Warn },
+    deps: Omit<UpdateContext, 'dispatch' | 'contention'> & { readonly warn?: Warn },
   ) {
     this.#engine = engine;
-    this.dispatch = new Dispatch(settings, engine, parts.codec, parts.warn);
-    this.updater = new Updater(settings, { ...parts, dispatch: this.dispatch });
-    this.incrementer = new Incrementer({ dispatch: this.dispatch, updater: this.updater, codec: parts.codec });
-    this.#seal = parts.seal;
+    this.dispatch = new Dispatch(settings, engine, deps.codec, deps.warn);
+    this.updater = new Updater(settings, { ...deps, dispatch: this.dispatch });
+    this.incrementer = new Incrementer({ dispatch: this.dispatch, updater: this.updater, codec: deps.codec });
+    this.#seal = deps.seal;
   }
 
   /**
@@ -219,15 +219,15 @@ export abstract class KeyCalls {
   async resolve(key: string, operation: string, options: CallOptions = NO_OPTIONS): Promise<Resolution> {
     checkOptions<Omit<CallOptions, 'level'>>('resolve', options, RESOLVE, this.dispatch.warn);
     checkKey(key);
-    const sought = parseWriteRef(key, operation);
+    const writeRef = parseWriteRef(key, operation);
     const deadlineMs = this.dispatch.deadline(options);
     const { signal } = options;
     const resolveOne = (target: string, write: WriteRef): Promise<Resolution> =>
       resolve(target, write, {
-        look: (what, level) => this.dispatch.look(target, what, level, { signal }, deadlineMs),
-        replicas: this.#engine.nodes.ring.homeReplicas(target).length,
+        lookUp: (what, level) => this.dispatch.lookUp(target, what, level, { signal }, deadlineMs),
+        replicas: this.#engine.nodes.ring.replicasOf(target).length,
       });
-    if (!('name' in sought)) return resolveOne(key, sought);
-    return resolveOpId(this.#seal, key, sought.name, (target, name) => resolveOne(target, { name }));
+    if (!('name' in writeRef)) return resolveOne(key, writeRef);
+    return resolveOpId(this.#seal, key, writeRef.name, (target, name) => resolveOne(target, { name }));
   }
 }

@@ -30,7 +30,7 @@ export interface ChangingCluster {
   readonly status: () => Promise<readonly NodeStatus[]>;
   /** Submits the change to one of these nodes. */
   readonly ask: (nodes: readonly NodeStatus[]) => Promise<void>;
-  readonly look: () => Promise<SeenMembers>;
+  readonly fetchMembers: () => Promise<SeenMembers>;
   /** Receives the reason for each further attempt or poll. */
   readonly onWaiting?: ((reason: string) => void) | undefined;
 }
@@ -45,18 +45,18 @@ export async function runMemberChange(
   const { clock } = cluster;
   const beganMs = clock.monotonicMs();
   const before = await submitChange(cluster, change, beganMs + Math.min(timeoutMs, SUBMIT_TIMEOUT_MS));
-  for (let [most, looks] = [0, 0]; ; looks += 1) {
+  for (let [max, looks] = [0, 0]; ; looks += 1) {
     // Tolerate failed polls, because nodes may be briefly unreachable.
     let failure: unknown;
-    const seen = await cluster.look().catch((error: unknown) => void (failure = error));
+    const seen = await cluster.fetchMembers().catch((error: unknown) => void (failure = error));
     if (seen?.members.wanted === null) {
       if (isMade(change, seen.latest)) return seen.members;
       // The membership lacks the requested change. If its epoch has advanced, another request reverted the change;
       // otherwise the change has not propagated yet.
       if (seen.latest.epoch > before.epoch) throw changeReverted(seen.latest);
     } else if (seen !== undefined) {
-      most = Math.max(most, seen.members.left);
-      onProgress?.(1 - seen.members.left / most);
+      max = Math.max(max, seen.members.left);
+      onProgress?.(1 - seen.members.left / max);
       cluster.onWaiting?.(describeWait(seen.members.nodes, seen.latest, seen.members.wanted));
     } else cluster.onWaiting?.('Waiting for any node to report its status.');
     if (clock.monotonicMs() > beganMs + timeoutMs)

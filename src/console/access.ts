@@ -62,8 +62,12 @@ function checkRemoteToken(
 }
 
 /** Checks a request that changes the cluster or reads keys. Returns undefined if the request is allowed. */
-export function checkControlAccess(rules: AccessRules, asker: Requester): HttpRefusal | undefined {
-  return checkReadAccess(rules, asker) ?? originRefusal(rules, asker.headers) ?? contentRefusal(rules, asker.headers);
+export function checkControlAccess(rules: AccessRules, requester: Requester): HttpRefusal | undefined {
+  return (
+    checkReadAccess(rules, requester) ??
+    originRefusal(rules, requester.headers) ??
+    contentRefusal(rules, requester.headers)
+  );
 }
 
 /** Rejects cross-origin requests. A missing Origin (as from curl) is allowed, because the token is still required. */

@@ -46,7 +46,7 @@ export class Canary {
   #isOn = false;
   #round = 0;
 
-  constructor(private readonly parts: CanaryDeps) {
+  constructor(private readonly deps: CanaryDeps) {
     this.#epoch = this.#newEpoch();
   }
 
@@ -57,7 +57,7 @@ export class Canary {
     // Start a new operation history on a fresh key, because nothing was recorded while this monitor was stopped.
     this.#epoch = this.#newEpoch();
     this.#finished = this.#running = undefined;
-    for (const caller of this.parts.callers) void this.#call(caller, this.#round);
+    for (const caller of this.deps.callers) void this.#call(caller, this.#round);
   }
 
   stop(): void {
@@ -72,7 +72,7 @@ export class Canary {
     const { events, beganMs } = this.#epoch;
     if (!this.#isOn || events.length === 0) return;
     this.#running = this.#judged(this.#epoch);
-    if (events.length < EVENTS_MAX && this.parts.clock.monotonicMs() - beganMs < EPOCH_MS) return;
+    if (events.length < EVENTS_MAX && this.deps.clock.monotonicMs() - beganMs < EPOCH_MS) return;
     this.#finished = this.#running;
     this.#running = undefined;
     this.#epoch = this.#newEpoch();
@@ -96,12 +96,12 @@ export class Canary {
   }
 
   #newEpoch(): Epoch {
-    const name = Math.floor(this.parts.random() * 2 ** 40).toString(36);
-    return { key: `${KEY_PREFIX}canary/${name}`, beganMs: this.parts.clock.monotonicMs(), events: [] };
+    const name = Math.floor(this.deps.random() * 2 ** 40).toString(36);
+    return { key: `${KEY_PREFIX}canary/${name}`, beganMs: this.deps.clock.monotonicMs(), events: [] };
   }
 
   #judged({ events, beganMs }: Epoch): CheckedHistory {
-    const { judge, clock } = this.parts;
+    const { judge, clock } = this.deps;
     const count = (type: CanaryEvent['type']): number => events.filter((event) => event.type === type).length;
     return {
       claims: judge(events),
@@ -116,7 +116,7 @@ export class Canary {
    * Runs one client's loop of random reads and writes, recording each operation in the history of the key that it used.
    */
   async #call(caller: PinnedClient, round: number): Promise<void> {
-    const { clock, random } = this.parts;
+    const { clock, random } = this.deps;
     for (let number = 1; this.#isOn && this.#round === round; number += 1) {
       const { key, events } = this.#epoch;
       const kind = random() < 0.5 ? 'get' : 'put';

@@ -42,7 +42,7 @@ export class ClusterMonitor {
   constructor(
     private readonly cluster: ConsoleCluster,
     clock: ConsoleClock,
-    private readonly underWay: PendingActions,
+    private readonly pendingActions: PendingActions,
   ) {
     this.#ids = cluster.nodes.map(({ id }) => id);
     this.#zones = zonesOf(cluster.nodes);
@@ -70,14 +70,14 @@ export class ClusterMonitor {
       this.#nodeFaults.ask(() => this.#pollNodeFaults()),
     ]);
     const after = this.#policy.value?.policy;
-    const isExternalChange = before !== undefined && after !== before && this.underWay.policyWanted === undefined;
+    const isExternalChange = before !== undefined && after !== before && this.pendingActions.policyWanted === undefined;
     // Mark a policy change made outside this console on the charts, even if it finished between two polls.
     this.#timeline.observe([...this.#faults(), ...(isExternalChange ? [policyChange(after!)] : [])]);
   }
 
   view(): View {
     const { name, replicas, nodes, links, processes } = this.cluster;
-    const pictured = new LinkFaultSummary(this.#ids, this.#linkFaults.value);
+    const faultSummary = new LinkFaultSummary(this.#ids, this.#linkFaults.value);
     return {
       cluster: {
         name,
@@ -88,11 +88,11 @@ export class ClusterMonitor {
         canKill: processes !== undefined,
         canMonitor: nodes.length > 0,
       },
-      nodes: nodes.map((node) => this.#nodeView(node, pictured)),
-      zones: [...this.#zones].map(([zone, ids]) => ({ name: zone, nodes: ids, slowMs: pictured.slowMsOf(...ids) })),
-      links: this.#ids.flatMap((a, index) => this.#ids.slice(index + 1).map((b) => this.#linkView(a, b, pictured))),
-      sides: pictured.sides,
-      apart: pictured.apart(this.underWay.drawn),
+      nodes: nodes.map((node) => this.#nodeView(node, faultSummary)),
+      zones: [...this.#zones].map(([zone, ids]) => ({ name: zone, nodes: ids, slowMs: faultSummary.slowMsOf(...ids) })),
+      links: this.#ids.flatMap((a, index) => this.#ids.slice(index + 1).map((b) => this.#linkView(a, b, faultSummary))),
+      sides: faultSummary.sides,
+      apart: faultSummary.apart(this.pendingActions.drawn),
       faults: this.#timeline.view(),
       conflicts: this.#ledger.value.conflicts,
       conflictCount: this.#ledger.value.count,
@@ -100,12 +100,12 @@ export class ClusterMonitor {
   }
 
   get #isSettling(): boolean {
-    return this.underWay.policyWanted !== undefined || this.#policy.value?.isSettled === false;
+    return this.pendingActions.policyWanted !== undefined || this.#policy.value?.isSettled === false;
   }
 
   #faults(): SeenFault[] {
     const fault = (label: string): SeenFault => ({ kind: 'fault', label });
-    const { policyWanted } = this.underWay;
+    const { policyWanted } = this.pendingActions;
     const processes = ['down', 'paused'].flatMap((state) => {
       const ids = this.#nodes.value.filter((node) => node.state === state).map(({ id }) => id);
       return withZoneNames(ids, this.#zones).map((name) => `${name} ${state}`);
@@ -125,18 +125,18 @@ export class ClusterMonitor {
     const away = this.#nodes.value
       .filter(({ state }) => ['down', 'paused', 'silent'].includes(state))
       .map(({ id }) => id);
-    const said = await Promise.all(
+    const description = await Promise.all(
       this.#ids
         .filter((id) => !away.includes(id))
         .map(async (id) => [id, await this.cluster.observer.inside(id).catch(() => undefined)] as const),
     );
-    return new Map(said.flatMap(([id, text]) => (text === undefined ? [] : [[id, text] as const])));
+    return new Map(description.flatMap(([id, text]) => (text === undefined ? [] : [[id, text] as const])));
   }
 
   #nodeView({ id, address, zone }: ConsoleNode, links: LinkFaultSummary): NodeView {
     const seen = this.#nodes.value.find((node) => node.id === id);
-    const isAway = seen === undefined || seen.state === 'down' || seen.state === 'silent';
-    const state = isAway && this.underWay.starting.has(id) ? 'starting' : (seen?.state ?? 'silent');
+    const isUnreachable = seen === undefined || seen.state === 'down' || seen.state === 'silent';
+    const state = isUnreachable && this.pendingActions.starting.has(id) ? 'starting' : (seen?.state ?? 'silent');
     const inside = this.#nodeFaults.value.get(id);
     return {
       ...this.#usage.value.get(id),

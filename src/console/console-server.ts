@@ -113,11 +113,11 @@ class ConsoleHandler {
 
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
-      const asker = { headers: request.headers, remoteAddress: request.socket.remoteAddress };
+      const requester = { headers: request.headers, remoteAddress: request.socket.remoteAddress };
       const path = (request.url ?? '/').split('?', 1)[0]!;
       if (path === '/api/control' || path === '/api/keys') {
         if (request.method !== 'POST') return wrongMethod(response, 'POST');
-        const refusal = checkControlAccess(this.rules, asker);
+        const refusal = checkControlAccess(this.rules, requester);
         if (refusal !== undefined) return refuse(response, refusal);
         if (path === '/api/control') return await answerPost(response, BODY_BYTES_MAX, (body) => this.#control(body));
         return await answerPost(response, KEY_BODY_BYTES_MAX, (body) =>
@@ -125,7 +125,7 @@ class ConsoleHandler {
         );
       }
       if (request.method !== 'GET' && request.method !== 'HEAD') return wrongMethod(response, 'GET, HEAD');
-      const refusal = checkReadAccess(this.rules, asker);
+      const refusal = checkReadAccess(this.rules, requester);
       return refusal === undefined ? await this.#handleGet(path, response) : refuse(response, refusal);
     } catch (error) {
       const { message } = failureOf(error);
@@ -174,7 +174,9 @@ async function answerPost(
   }
 }
 
-/** Reads the request body. Resolves with undefined as soon as it is known to exceed the limit, and discards the rest. */
+/**
+ * Reads the request body. Resolves with undefined as soon as it is known to exceed the limit, and discards the rest.
+ */
 function bodyOf(request: IncomingMessage, bytesMax: number): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
     if (Number(request.headers['content-length']) > bytesMax) return resolve(undefined);

@@ -42,7 +42,7 @@ export interface ConsoleDeps {
   readonly clock: ConsoleClock;
   readonly random: () => number;
   /** Undefined for a remote cluster, on which the tour cannot run. */
-  readonly policyNote: SavedPolicy | undefined;
+  readonly savedPolicy: SavedPolicy | undefined;
   /** A standalone console starts with the demo load off, and refuses the tour until the load is on. */
   readonly isStandalone?: boolean | undefined;
 }
@@ -69,18 +69,18 @@ export class Console {
   /** Tail of the promise chain that serializes operator actions. */
   #lastControl: Promise<void> = Promise.resolve();
 
-  constructor(private readonly parts: ConsoleDeps) {
-    const { cluster, clock, random, judge, policyNote } = parts;
+  constructor(private readonly deps: ConsoleDeps) {
+    const { cluster, clock, random, judge, savedPolicy } = deps;
     this.#events = new EventFeed(clock);
-    this.#controls = new Controls({ cluster, happenings: this.#events, look: () => this.#pollAll() });
+    this.#controls = new Controls({ cluster, eventFeed: this.#events, refresh: () => this.#pollAll() });
     this.#monitor = new ClusterMonitor(cluster, clock, this.#controls);
     const callers = cluster.nodes.map(({ id }) => cluster.caller(id));
-    this.#load = new LoadGenerator({ callers, stats: this.#stats, happenings: this.#events, clock, random });
+    this.#load = new LoadGenerator({ callers, stats: this.#stats, eventFeed: this.#events, clock, random });
     this.#canary = new Canary({ callers, judge, clock, random });
-    if (parts.isStandalone === true) this.#setLoad({ ...this.#load.settings, running: false });
+    if (deps.isStandalone === true) this.#setLoad({ ...this.#load.settings, running: false });
     this.#tour = new Tour({
       stage: this.#stage(callers),
-      note: policyNote,
+      savedPolicy,
       changed: () => this.#publish(),
       inTurn: (work) => this.#enqueue(work),
     });
@@ -109,22 +109,22 @@ export class Console {
   }
 
   view(): ConsoleView {
-    const nowMs = this.parts.clock.wallMs();
-    const picture = this.#monitor.view();
+    const nowMs = this.deps.clock.wallMs();
+    const clusterView = this.#monitor.view();
     const { seconds, levels } = this.#stats.summary(nowMs);
-    const live = this.parts.cluster.live();
-    const source = { live, traffic: this.#traffic, zones: zonesOf(this.parts.cluster.nodes) };
+    const live = this.deps.cluster.live();
+    const source = { live, traffic: this.#traffic, zones: zonesOf(this.deps.cluster.nodes) };
     const traffic = this.#traffic.summaryOf();
     const figures = trafficTable(source);
     const promisesOf = (metrics: PerLevel<LevelMetrics>): ConsoleView['promises'] =>
       perLevel((level) => ({
-        guarantee: expectedGuarantee(level, picture.cluster.policy),
-        reasons: reasonsOf(level, metrics[level], picture.cluster),
+        guarantee: expectedGuarantee(level, clusterView.cluster.policy),
+        reasons: reasonsOf(level, metrics[level], clusterView.cluster),
       }));
     return {
       nowMs,
-      ...picture,
-      cluster: { ...picture.cluster, isStandalone: this.parts.isStandalone === true },
+      ...clusterView,
+      cluster: { ...clusterView.cluster, isStandalone: this.deps.isStandalone === true },
       load: this.#load.settings,
       measuredSeconds: seconds,
       levels,
@@ -155,7 +155,7 @@ export class Console {
    * queue. Rejects with a FulcrumError.
    */
   async control(control: Control): Promise<void> {
-    if (this.parts.cluster.nodes.length === 0) throw permanentRefusal('PERMISSION_DENIED', NOT_ADMIN);
+    if (this.deps.cluster.nodes.length === 0) throw permanentRefusal('PERMISSION_DENIED', NOT_ADMIN);
     switch (control.do) {
       case 'tour-stay':
         return this.#tour.heartbeat(control.page);
@@ -164,7 +164,7 @@ export class Console {
       case 'tour':
         // The tour cuts links, so fail early if the cluster has no fault-injection proxies.
         this.#controls.requireLinks();
-        if (this.parts.isStandalone === true && !this.#load.settings.running) throw invalidArgument(TOUR_NEEDS_LOAD);
+        if (this.deps.isStandalone === true && !this.#load.settings.running) throw invalidArgument(TOUR_NEEDS_LOAD);
         this.#tour.heartbeat(control.page);
         return this.#enqueue(() => this.#tour.perform(control.step));
       case 'load':
@@ -193,11 +193,11 @@ export class Console {
 
   #enqueue(work: () => Promise<void>, before = this.#lastControl): Promise<void> {
     const done = before.then(async () => {
-      const often = setInterval(() => void this.#poll(), FAST_POLL_INTERVAL_MS);
+      const fastPoll = setInterval(() => void this.#poll(), FAST_POLL_INTERVAL_MS);
       try {
         await work();
       } finally {
-        clearInterval(often);
+        clearInterval(fastPoll);
         await this.#pollAll();
       }
     });
@@ -213,7 +213,7 @@ export class Console {
   }
 
   #closeTrafficSecond(): void {
-    const second = this.#traffic.closeSecond(this.parts.clock.wallMs(), sidesOf(this.parts.cluster.live()));
+    const second = this.#traffic.closeSecond(this.deps.clock.wallMs(), sidesOf(this.deps.cluster.live()));
     if (second !== undefined) for (const listener of this.#listeners) listener.traffic?.(second);
   }
 
@@ -225,7 +225,7 @@ export class Console {
     every(DETAILS_POLL_INTERVAL_MS, () => this.#monitor.pollDetails());
     every(DETAILS_POLL_INTERVAL_MS, () => this.#canary.judge());
     every(SECOND_MS, () => {
-      const second = this.#stats.closeSecond(this.parts.clock.wallMs(), this.#traffic.sides);
+      const second = this.#stats.closeSecond(this.deps.clock.wallMs(), this.#traffic.sides);
       for (const listener of this.#listeners) listener.second(second);
       this.#publish();
     });
@@ -267,7 +267,7 @@ export class Console {
    * the tour's actions.
    */
   #stage(callers: readonly PinnedClient[]): TourCluster {
-    const { nodes, operator } = this.parts.cluster;
+    const { nodes, operator } = this.deps.cluster;
     return {
       nodes: nodes.map(({ id }) => id),
       caller: (node) => callers.find((one) => one.node === node)!,
@@ -275,7 +275,7 @@ export class Console {
       heal: () => this.#controls.heal(),
       changePolicy: (policy) => this.#controls.changePolicy(policy),
       operator,
-      clock: this.parts.clock,
+      clock: this.deps.clock,
     };
   }
 }

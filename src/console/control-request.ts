@@ -86,9 +86,9 @@ function pageName(value: unknown): string {
   return refuse(`"page" must be an id of 1 to ${PAGE_NAME_MAX} characters`);
 }
 
-function amount(value: unknown, name: string, least: number, most: number): number {
-  if (typeof value === 'number' && value >= least && value <= most) return value;
-  return refuse(`"${name}" must be a number from ${least} to ${most}, not ${show(value)}`);
+function amount(value: unknown, name: string, min: number, max: number): number {
+  if (typeof value === 'number' && value >= min && value <= max) return value;
+  return refuse(`"${name}" must be a number from ${min} to ${max}, not ${show(value)}`);
 }
 
 function nodeNamed(value: unknown, field: string, nodes: readonly string[]): string {

@@ -9,9 +9,9 @@ import { appliesTo, changeZoneLinks, nodesInZone } from './zones.js';
 
 interface ControlsDeps {
   readonly cluster: ConsoleCluster;
-  readonly happenings: EventFeed;
+  readonly eventFeed: EventFeed;
   /** Refreshes the cluster view. */
-  readonly look: () => Promise<void>;
+  readonly refresh: () => Promise<void>;
 }
 
 /**
@@ -23,7 +23,7 @@ export class Controls implements PendingActions {
   policyWanted: Policy | undefined;
   drawn: readonly string[] = [];
 
-  constructor(private readonly parts: ControlsDeps) {}
+  constructor(private readonly deps: ControlsDeps) {}
 
   async perform(control: Exclude<Control, { readonly do: 'load' | `tour${string}` }>): Promise<void> {
     if ('zone' in control) return this.#performOnZone(control);
@@ -52,7 +52,7 @@ export class Controls implements PendingActions {
   }
 
   async isolate(apart: readonly string[]): Promise<void> {
-    const { nodes } = this.parts.cluster;
+    const { nodes } = this.deps.cluster;
     // Isolating all nodes together leaves no other side, so treat it as no partition.
     this.drawn = apart.length === nodes.length ? [] : apart;
     await this.requireLinks().isolate(this.drawn);
@@ -62,7 +62,7 @@ export class Controls implements PendingActions {
 
   /** Removes all faults, including those injected outside this console. */
   async heal(): Promise<void> {
-    const { cluster } = this.parts;
+    const { cluster } = this.deps;
     const processes = this.#requireProcesses();
     const nodes = await cluster.observer.observe();
     const down = nodes.filter(({ id, state }) => state === 'down' && !this.starting.has(id)).map(({ id }) => id);
@@ -71,11 +71,11 @@ export class Controls implements PendingActions {
   }
 
   async changePolicy(policy: Policy): Promise<void> {
-    const { cluster, look } = this.parts;
+    const { cluster, refresh } = this.deps;
     this.policyWanted = policy;
     try {
       await cluster.operator.changePolicy(policy);
-      await look();
+      await refresh();
       this.#done(`policy changed to ${policy}`);
     } finally {
       this.policyWanted = undefined;
@@ -84,13 +84,13 @@ export class Controls implements PendingActions {
 
   /** Returns the link controls. Throws INVALID_ARGUMENT if the cluster has no fault-injection proxies. */
   requireLinks(): LinkFaults {
-    const { links } = this.parts.cluster;
+    const { links } = this.deps.cluster;
     if (links !== undefined) return links;
     throw invalidArgument('Link faults are not enabled for this cluster. Start it with: fulcrum up --chaos');
   }
 
   #requireProcesses(): ProcessFaults {
-    const { processes } = this.parts.cluster;
+    const { processes } = this.deps.cluster;
     if (processes !== undefined) return processes;
     throw invalidArgument(
       "This console cannot control the nodes' processes. Nothing was done. For a local cluster, run: fulcrum console --cluster FILE",
@@ -98,7 +98,7 @@ export class Controls implements PendingActions {
   }
 
   async #performOnZone(control: ZoneControl): Promise<void> {
-    const { nodes, observer } = this.parts.cluster;
+    const { nodes, observer } = this.deps.cluster;
     if ('ms' in control || 'otherZone' in control)
       return this.#done(await changeZoneLinks(this.requireLinks(), nodes, control));
     const inside = nodesInZone(nodes, control.zone);
@@ -130,6 +130,6 @@ export class Controls implements PendingActions {
   }
 
   #done(text: string): void {
-    this.parts.happenings.done(text);
+    this.deps.eventFeed.done(text);
   }
 }

@@ -25,15 +25,15 @@ export class FaultTimeline {
   /** Takes the currently active faults, opens an interval for each new one and closes those that have ended. */
   observe(seen: readonly SeenFault[]): void {
     const nowMs = this.clock.wallMs();
-    const going = new Map(seen.map((one) => [nameOf(one), one]));
+    const ongoing = new Map(seen.map((one) => [nameOf(one), one]));
     const known = this.#faults.flatMap((fault): KnownFault[] => {
       if (fault.toMs !== undefined) return [fault];
-      const still = going.get(nameOf(fault));
-      going.delete(nameOf(fault));
+      const still = ongoing.get(nameOf(fault));
+      ongoing.delete(nameOf(fault));
       if (still !== undefined) return [{ ...fault, label: still.label }];
       return fault.kind === 'fault' && nowMs - fault.fromMs < MIN_DURATION_MS ? [] : [{ ...fault, toMs: nowMs }];
     });
-    const begun = [...going.values()].map((one) => ({ ...one, id: (this.#lastId += 1), fromMs: nowMs }));
+    const begun = [...ongoing.values()].map((one) => ({ ...one, id: (this.#lastId += 1), fromMs: nowMs }));
     this.#faults = [...known, ...begun].slice(-KEPT_MAX);
   }
 

@@ -20,9 +20,9 @@ export class LinkFaultSummary {
     const [there, back] = [this.#along(a, b), this.#along(b, a)];
     const isCut = [...there, ...back].some((fault) => fault.isCut);
     // If the link is cut, leave its other faults, such as added latency, out of the description.
-    const said = (faults: readonly LinkFault[]): string =>
+    const description = (faults: readonly LinkFault[]): string =>
       [...new Set(faults.filter((one) => one.isCut || !isCut).map(({ text }) => text))].join(', ');
-    const [one, other] = [said(there), said(back)];
+    const [one, other] = [description(there), description(back)];
     if (one === '' && other === '') return undefined;
     if (one === other) return { isCut, text: one };
     const ways = [one && `${a} > ${b} ${one}`, other && `${b} > ${a} ${other}`];
@@ -46,8 +46,8 @@ export class LinkFaultSummary {
     if (this.sides.length < 2) return [];
     const isWhole = this.sides.every((side) => new Set(side.map((node) => drawn.includes(node))).size === 1);
     if (isWhole && drawn.length > 0 && drawn.length < this.nodes.length) return drawn;
-    const most = Math.max(...this.sides.map((side) => side.length));
-    const rest = this.sides.findLast((side) => side.length === most);
+    const max = Math.max(...this.sides.map((side) => side.length));
+    const rest = this.sides.findLast((side) => side.length === max);
     return this.sides.filter((side) => side !== rest).flat();
   }
 

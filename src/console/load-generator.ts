@@ -24,7 +24,7 @@ const LOAD_DEFAULT: LoadSettings = { running: true, ratePerSecond: 60, readShare
 interface LoadDeps {
   readonly callers: readonly PinnedClient[];
   readonly stats: LevelStats;
-  readonly happenings: EventFeed;
+  readonly eventFeed: EventFeed;
   readonly clock: ConsoleClock;
   /** Returns a uniform random number in [0, 1). */
   readonly random: () => number;
@@ -41,14 +41,14 @@ export class LoadGenerator {
   #made = 0;
   #inFlight = 0;
 
-  constructor(private readonly parts: LoadDeps) {
-    this.#run = Math.floor(parts.random() * 2 ** 32).toString(36);
+  constructor(private readonly deps: LoadDeps) {
+    this.#run = Math.floor(deps.random() * 2 ** 32).toString(36);
   }
 
   /** Sends requests whenever `settings.running` is true, until {@link stop} is called. */
   start(): void {
     if (this.#timer !== undefined) return;
-    this.#lastMs = this.parts.clock.monotonicMs();
+    this.#lastMs = this.deps.clock.monotonicMs();
     this.#owed = 0;
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
     this.#timer.unref();
@@ -60,7 +60,7 @@ export class LoadGenerator {
   }
 
   #tick(): void {
-    const nowMs = this.parts.clock.monotonicMs();
+    const nowMs = this.deps.clock.monotonicMs();
     const elapsedMs = Math.min(nowMs - this.#lastMs, CATCH_UP_MS);
     this.#lastMs = nowMs;
     if (!this.settings.running) return;
@@ -70,7 +70,7 @@ export class LoadGenerator {
 
   /** Sends one request, cycling through levels and clients so that every node receives every level. */
   #call(): void {
-    const { callers, random } = this.parts;
+    const { callers, random } = this.deps;
     const { level: wanted, readShare } = this.settings;
     const level = wanted === 'EACH' ? LEVELS[this.#made % LEVELS.length]! : wanted;
     const caller = callers[Math.floor(this.#made / LEVELS.length) % callers.length]!;
@@ -83,28 +83,28 @@ export class LoadGenerator {
   }
 
   async #read(caller: PinnedClient, key: string, level: Level): Promise<void> {
-    const { clock, stats, happenings } = this.parts;
+    const { clock, stats, eventFeed } = this.deps;
     const newest = this.#tracker.newest(key);
     const beganMs = clock.monotonicMs();
     try {
       const { value, receipt } = await caller.get(key, { level });
       const lag = this.#tracker.lagOf(key, this.#numberIn(value), newest, beganMs);
       stats.answered(caller.node, level, receipt, clock.monotonicMs() - beganMs, lag);
-      happenings.answered(caller.node, receipt, lag);
+      eventFeed.answered(caller.node, receipt, lag);
     } catch (error) {
       this.#failed(caller, 'get', level, error);
     }
   }
 
   async #write(caller: PinnedClient, key: string, level: Level, number: number): Promise<void> {
-    const { clock, stats, happenings } = this.parts;
+    const { clock, stats, eventFeed } = this.deps;
     const beganMs = clock.monotonicMs();
     let isAcknowledged = false;
     try {
       const { receipt } = await caller.put(key, `${this.#run} #${number}`, { level, ttlMs: KEY_TTL_MS });
       isAcknowledged = !receipt.superseded;
       stats.answered(caller.node, level, receipt, clock.monotonicMs() - beganMs);
-      happenings.answered(caller.node, receipt);
+      eventFeed.answered(caller.node, receipt);
     } catch (error) {
       this.#failed(caller, 'put', level, error);
     } finally {
@@ -114,8 +114,8 @@ export class LoadGenerator {
 
   #failed(caller: PinnedClient, operation: 'get' | 'put', level: Level, error: unknown): void {
     const failure = failureOf(error);
-    this.parts.stats.failed(caller.node, level, failure.code);
-    this.parts.happenings.failed(caller.node, operation, level, failure);
+    this.deps.stats.failed(caller.node, level, failure.code);
+    this.deps.eventFeed.failed(caller.node, operation, level, failure);
   }
 
   #numberIn(value: unknown): number {

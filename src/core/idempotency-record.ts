@@ -35,7 +35,9 @@ export interface IdempotencyRecord {
   readonly fingerprint: number;
   /** The operation id that every attempt with this idempotency key uses. */
   readonly operation: Ballot;
-  /** True if unlisted attempts may run the operation, as those of releases before 0.3.0 do. `operation` is then final. */
+  /**
+   * True if unlisted attempts may run the operation, as those of releases before 0.3.0 do. `operation` is then final.
+   */
   readonly shared: boolean;
   /** The attempts that may have applied `operation`, or may still apply it. Default: the record's creator. */
   readonly attempts?: readonly string[] | undefined;
@@ -116,6 +118,6 @@ export function parseIdempotencyRecord(text: string): IdempotencyRecord | undefi
 
 function isOutcome(outcome: Partial<RecordedOutcome>): boolean {
   const { version, guarantee, accepted } = outcome;
-  const isSound = isIncarnation(version?.incarnation) && GUARANTEES.includes(guarantee as Guarantee);
-  return isSound && accepted !== undefined && (isNone(accepted) || isWellFormed(accepted));
+  const isValid = isIncarnation(version?.incarnation) && GUARANTEES.includes(guarantee as Guarantee);
+  return isValid && accepted !== undefined && (isNone(accepted) || isWellFormed(accepted));
 }

@@ -5,9 +5,9 @@ export function isLoopback(host: string): boolean {
 }
 
 /** Returns the startup warning for a plaintext server, or undefined if it listens on loopback. */
-export function exposureWarning(what: string, host: string, whoCan: string): string | undefined {
+export function exposureWarning(what: string, host: string, risk: string): string | undefined {
   if (isLoopback(host)) return undefined;
-  return `${what} listens beyond this machine (${host}) without TLS: anyone who reaches it can ${whoCan}, and traffic is not encrypted. Restrict it to a private network`;
+  return `${what} listens beyond this machine (${host}) without TLS: anyone who reaches it can ${risk}, and traffic is not encrypted. Restrict it to a private network`;
 }
 
 /** Returns the reason for refusing to start an unprotected server, or undefined if it listens on loopback. */

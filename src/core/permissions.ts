@@ -93,8 +93,8 @@ export function userProblem(name: string, grants: Grants): string | undefined {
   const prefixes = RIGHTS.flatMap((right) => grants[right]);
   if (prefixes.length === 0) return 'a user needs at least one permission: grant read, write or admin on a prefix';
   if (prefixes.length > PREFIXES_MAX) return `a user may have permissions on at most ${PREFIXES_MAX} prefixes`;
-  const isSound = prefixes.every((prefix) => prefix.isWellFormed() && !prefix.startsWith(RESERVED_PREFIX));
-  return isSound ? undefined : 'a prefix must be valid Unicode and must not start with the reserved character U+0000';
+  const isValid = prefixes.every((prefix) => prefix.isWellFormed() && !prefix.startsWith(RESERVED_PREFIX));
+  return isValid ? undefined : 'a prefix must be valid Unicode and must not start with the reserved character U+0000';
 }
 
 export function formatUserSnapshot({ epoch, users }: UserSnapshot): string {
@@ -103,14 +103,14 @@ export function formatUserSnapshot({ epoch, users }: UserSnapshot): string {
 
 /** Parses the output of {@link formatUserSnapshot}. Returns undefined if it is malformed. */
 export function parseUserSnapshot(text: string): UserSnapshot | undefined {
-  let stand: unknown;
+  let snapshot: unknown;
   try {
-    stand = JSON.parse(text);
+    snapshot = JSON.parse(text);
   } catch {
     return undefined;
   }
-  if (typeof stand !== 'object' || stand === null) return undefined;
-  const { epoch, users } = stand as { readonly epoch?: unknown; readonly users?: unknown };
+  if (typeof snapshot !== 'object' || snapshot === null) return undefined;
+  const { epoch, users } = snapshot as { readonly epoch?: unknown; readonly users?: unknown };
   if (typeof epoch !== 'number' || !Number.isSafeInteger(epoch) || epoch < 0) return undefined;
   if (users === null) return { epoch, users: undefined };
   if (!Array.isArray(users) || !users.every(isUser)) return undefined;

@@ -22,8 +22,8 @@ export interface ReceiptShape {
   /** The consistency guarantee that this reply achieved. */
   readonly guarantee: Guarantee;
   /**
-   * Set only if the connection string has `consistency=local`: the stronger guarantee that holds among the clients that use that
-   * option in this datacenter.
+   * Set only if the connection string has `consistency=local`: the stronger guarantee that holds among the clients that
+   * use that option in this datacenter.
    */
   readonly local?: { readonly datacenter: string; readonly guarantee: Guarantee };
   /** The number of replicas that had acknowledged when the reply was sent. */
@@ -73,9 +73,9 @@ export function mayDiverge({ policy, missing }: ReceiptShape): boolean {
 
 export interface Receipt extends ReceiptShape {
   /**
-   * True if the policy is PA and a replica of the key is unreachable. That replica may be acknowledging writes that this
-   * result does not reflect and that can overwrite it, whatever `guarantee` says. False does not rule that out, because
-   * detecting a partition takes up to a second. The SDK always sets this field.
+   * True if the policy is PA and a replica of the key is unreachable. That replica may be acknowledging writes that
+   * this result does not reflect and that can overwrite it, whatever `guarantee` says. False does not rule that out,
+   * because detecting a partition takes up to a second. The SDK always sets this field.
    */
   readonly mayDiverge?: boolean;
   /** The opaque version of the value; undefined if the key has never had one. */
@@ -140,16 +140,16 @@ export class ReceiptShapes {
     return this.policy !== 'PC/EC' || !this.mayClaim;
   }
 
-  of(homeReplicas: readonly string[], facts: ReceiptFacts): ReceiptShape {
-    let shapes = this.#shapes.get(homeReplicas);
+  of(replicaIds: readonly string[], facts: ReceiptFacts): ReceiptShape {
+    let shapes = this.#shapes.get(replicaIds);
     if (shapes === undefined) {
       shapes = new Map();
-      this.#shapes.set(homeReplicas, shapes);
+      this.#shapes.set(replicaIds, shapes);
     }
     const name = nameOf(facts);
     const known = shapes.get(name);
     if (known !== undefined) return known;
-    const shape = this.#make(homeReplicas, facts);
+    const shape = this.#make(replicaIds, facts);
     shapes.set(name, shape);
     return shape;
   }
@@ -159,8 +159,8 @@ export class ReceiptShapes {
     return this.mayClaim && (decided === true || prefersConsistency(this.policy));
   }
 
-  #make(homeReplicas: readonly string[], facts: ReceiptFacts): ReceiptShape {
-    const replicas = replicasIn(homeReplicas, facts.answered);
+  #make(replicaIds: readonly string[], facts: ReceiptFacts): ReceiptShape {
+    const replicas = replicasIn(replicaIds, facts.answered);
     return Object.freeze({
       operation: facts.operation,
       level: facts.level,
@@ -169,7 +169,7 @@ export class ReceiptShapes {
       acks: replicas.length,
       required: facts.required,
       replicas,
-      missing: replicasIn(homeReplicas, facts.unreachable & ~facts.answered),
+      missing: replicasIn(replicaIds, facts.unreachable & ~facts.answered),
       hinted: facts.hinted ?? 0,
       degraded: facts.degraded === true && replicas.length < facts.required,
       durableCopies: facts.durableCopies,

@@ -22,7 +22,7 @@ function refuse(error: ErrorDetails, version?: Version): ErrorReply {
 }
 
 /** Builds a retryable error for a request that had no effect. */
-function notNow(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
+function retryableReply(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
   return refuse({ code, message, definite: true, retryable: true, ...more });
 }
 
@@ -43,7 +43,7 @@ function names(missing: readonly string[]): string {
 
 export function unavailable(shortfall: Shortfall): ErrorReply {
   const { level, required, received, missing } = shortfall;
-  return notNow(
+  return retryableReply(
     'UNAVAILABLE',
     `${level} needs ${required} home replicas of this key and ${received} can be reached; missing: ${names(missing)}. ` +
       'Nothing was done. Retry when they are back, or ask for a lower level',
@@ -59,7 +59,7 @@ export function noMajority(policy: string, isDecided: boolean, shortfall: Shortf
   const why = isDecided
     ? 'for a write that only a majority can decide (it has a condition or an operation id, or started under PC/EC)'
     : `under ${policy}`;
-  return notNow(
+  return retryableReply(
     'UNAVAILABLE',
     `${received} of this key's home replicas can be reached and ${required} are needed ${why}; missing: ${names(missing)}. ` +
       'Nothing was done. Try another node, retry when they are back, or read with allowStale',
@@ -100,7 +100,7 @@ export function outcomeUnknown(why: string, shortfall?: Shortfall): ErrorReply {
 }
 
 export function timeout(why: string, shortfall?: Shortfall): ErrorReply {
-  return notNow(
+  return retryableReply(
     'TIMEOUT',
     `${why} before the deadline. Nothing was written; retry with a longer timeout`,
     counts(shortfall),
@@ -169,11 +169,11 @@ export function skewed(who: string, { replica, ahead }: Skew): string {
 }
 
 export function clockSkew(who: string, skew: Skew): ErrorReply {
-  return notNow('CLOCK_SKEW', `${skewed(who, skew)}. Nothing was done; check NTP on both hosts`);
+  return retryableReply('CLOCK_SKEW', `${skewed(who, skew)}. Nothing was done; check NTP on both hosts`);
 }
 
 export function overloaded(what: string): ErrorReply {
-  return notNow('OVERLOADED', `${what}. Nothing was done; retry after a pause`, { retryAfterMs: 100 });
+  return retryableReply('OVERLOADED', `${what}. Nothing was done; retry after a pause`, { retryAfterMs: 100 });
 }
 
 /** Sheds a request that would time out behind the large values already in flight. */
@@ -186,7 +186,7 @@ export function tooLate(neededMs: number, timeoutMs: number): ErrorReply {
 
 export function throttled(ratePerSecond: number, retryAfterMs: number): ErrorReply {
   const afterMs = Math.ceil(retryAfterMs);
-  return notNow(
+  return retryableReply(
     'THROTTLED',
     `this client exceeded its rate limit of ${ratePerSecond} requests a second at this node. ` +
       `Nothing was done; send it again in ${afterMs} ms, or raise clientLimit in the cluster file`,
@@ -206,13 +206,13 @@ export const STOPPING = 'this node is stopping. Nothing was done; ask another no
 
 /** Refuses a request during shutdown. `received: 0` makes the client fail over immediately. */
 export function stopping(): ErrorReply {
-  return notNow('UNAVAILABLE', STOPPING, { received: 0, reason: 'stopping' });
+  return retryableReply('UNAVAILABLE', STOPPING, { received: 0, reason: 'stopping' });
 }
 
 /** Refuses a request while the node is not a voter. `received: 0` makes the client fail over immediately. */
 export function notVoting(why: string): ErrorReply {
   const message = `this node cannot serve requests yet: ${why}. Nothing was done; ask another node`;
-  return notNow('UNAVAILABLE', message, { received: 0 });
+  return retryableReply('UNAVAILABLE', message, { received: 0 });
 }
 
 export function invalid(message: string): ErrorReply {
@@ -220,7 +220,7 @@ export function invalid(message: string): ErrorReply {
 }
 
 export function unreadable(why: string): ErrorReply {
-  return notNow('UNAVAILABLE', `the keys of this node cannot be read: ${why}`);
+  return retryableReply('UNAVAILABLE', `the keys of this node cannot be read: ${why}`);
 }
 
 export function reservedKey(): ErrorReply {
@@ -238,12 +238,12 @@ export function membershipMismatch(): ErrorReply {
   );
 }
 
-/** Refuses a scan because too few of the replicas `homes` can be read, so that their keys could be missing. */
-export function scanIncomplete(homes: readonly string[], shortfall: Shortfall): ErrorReply {
-  return notNow(
+/** Refuses a scan because too few of the replicas `replicas` can be read, so that their keys could be missing. */
+export function scanIncomplete(replicas: readonly string[], shortfall: Shortfall): ErrorReply {
+  return retryableReply(
     'UNAVAILABLE',
     `keys cannot be listed at ${shortfall.level}: ${names(shortfall.missing)} cannot be read, and keys whose replicas ` +
-      `are ${homes.join(', ')} could be missing. Nothing was changed; when these nodes are back, continue from the last ` +
+      `are ${replicas.join(', ')} could be missing. Nothing was changed; when these nodes are back, continue from the last ` +
       'cursor or start again',
     counts(shortfall),
   );
@@ -288,7 +288,7 @@ export function incrementUnsupported(): ErrorReply {
 }
 
 export function notReplica(): ErrorReply {
-  return notNow(
+  return retryableReply(
     'STALE_EPOCH',
     'the request was forwarded to a node that is not a replica of the key: the nodes disagree on the membership. Nothing was done',
   );
@@ -296,7 +296,7 @@ export function notReplica(): ErrorReply {
 
 /** The idempotency record could not be written, so this attempt did not run the operation. */
 export function opIdNotRegistered(name: string, cause: ErrorDetails | undefined): ErrorReply {
-  return notNow(
+  return retryableReply(
     cause?.code === 'TIMEOUT' ? 'TIMEOUT' : 'UNAVAILABLE',
     `the operation id ${JSON.stringify(name)} could not be registered${cause === undefined ? '' : ` (${cause.message})`}. ` +
       'This attempt wrote nothing; retry with the same operation id',

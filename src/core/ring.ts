@@ -49,7 +49,7 @@ interface RingOptions extends Membership {
 /** The part of the ring whose keys share the same replicas, both before and after the current rebalance step. */
 export interface Arc {
   /** The voters in ring order. A leaving or lost replica appears under a placeholder name that matches no node. */
-  readonly homes: readonly string[];
+  readonly replicas: readonly string[];
   /** Future replicas, which receive data but do not vote yet. */
   readonly learners: readonly string[];
   /** The name of the replica set, independent of order. */
@@ -69,7 +69,7 @@ export class Ring {
   #arcs!: readonly Arc[];
   #membershipArc!: Arc;
   #distinctArcs!: readonly Arc[];
-  #homeSets!: readonly (readonly string[])[];
+  #replicaSets!: readonly (readonly string[])[];
   #nodes!: readonly string[];
   #members!: readonly string[];
   #move: Move | undefined;
@@ -103,7 +103,7 @@ export class Ring {
     });
     this.#membershipArc = { ...this.#arcOf(namesOf(members.nodes), namesOf(members.nodes), false), group: 'seats' };
     this.#distinctArcs = [...arcs.values(), this.#membershipArc];
-    this.#homeSets = [...new Set([this.#membershipArc, ...arcs.values()].map(({ homes }) => homes))];
+    this.#replicaSets = [...new Set([this.#membershipArc, ...arcs.values()].map(({ replicas }) => replicas))];
     this.#nodes = namesOf(members.nodes);
     this.#replicas = Math.min(members.replicas, this.#nodes.length);
     this.#members = namesOf([...members.nodes, ...(move?.to.nodes ?? [])]);
@@ -140,8 +140,8 @@ export class Ring {
   }
 
   /** Returns false for unknown nodes and for the placeholders of leaving or lost replicas. */
-  isMember(home: string): boolean {
-    return this.#members.includes(home);
+  isMember(replica: string): boolean {
+    return this.#members.includes(replica);
   }
 
   othersThan(node: string): string[] {
@@ -153,14 +153,14 @@ export class Ring {
     return this.#arcs[rangeIndexOf(this.#ends, hashText(key))]!;
   }
 
-  /** The home replicas of a key in ring order; the first is its primary. The same array for every key of an arc. */
-  homeReplicas(key: string): readonly string[] {
-    return this.arcOf(key).homes;
+  /** The replicas of a key in ring order; the first is its primary. The same array for every key of an arc. */
+  replicasOf(key: string): readonly string[] {
+    return this.arcOf(key).replicas;
   }
 
-  /** Whether the key's replicas are unchanged since {@link homeReplicas} returned `homes`. */
-  isAt(key: string, homes: readonly string[]): boolean {
-    return this.homeReplicas(key) === homes;
+  /** Whether the key's replicas are unchanged since {@link replicasOf} returned `replicas`. */
+  isAt(key: string, replicas: readonly string[]): boolean {
+    return this.replicasOf(key) === replicas;
   }
 
   /**
@@ -170,11 +170,11 @@ export class Ring {
   fallbacks(key: string, isReachable: (node: string) => boolean, count: number): string[] {
     const { ends, replicas: owners } = this.#owners;
     const start = rangeIndexOf(ends, hashText(key));
-    const { homes, learners } = this.arcOf(key);
+    const { replicas, learners } = this.arcOf(key);
     const found = new Set<string>();
     for (let i = 0; i < owners.length && found.size < count; i += 1) {
       const node = owners[(start + i) % owners.length]![0]!;
-      if (!homes.includes(node) && !learners.includes(node) && isReachable(node)) found.add(node);
+      if (!replicas.includes(node) && !learners.includes(node) && isReachable(node)) found.add(node);
     }
     return [...found];
   }
@@ -185,34 +185,40 @@ export class Ring {
   }
 
   /** Every distinct list of replicas that occurs on the hash ring. */
-  get homeSets(): readonly (readonly string[])[] {
-    return this.#homeSets;
+  get replicaSets(): readonly (readonly string[])[] {
+    return this.#replicaSets;
   }
 
   /** The distinct replica lists of client keys, which excludes that of the membership configuration. */
-  get callersHomes(): readonly (readonly string[])[] {
-    return [...new Set(this.#distinctArcs.filter((arc) => arc !== this.#membershipArc).map(({ homes }) => homes))];
+  get userReplicaSets(): readonly (readonly string[])[] {
+    return [
+      ...new Set(this.#distinctArcs.filter((arc) => arc !== this.#membershipArc).map(({ replicas }) => replicas)),
+    ];
   }
 
   /** Whether `among` contains a majority of every replica set in which `node` is a voter or learner. */
   hasMajorities(node: string, among: readonly string[]): boolean {
     return this.arcs
-      .filter((arc) => keeps(arc, node) && !isLeaving(arc, node) && arc.homes.some((home) => this.isMember(home)))
-      .every(({ homes }) => homes.filter((home) => among.includes(home)).length >= majority(homes.length));
+      .filter(
+        (arc) => keeps(arc, node) && !isLeaving(arc, node) && arc.replicas.some((replica) => this.isMember(replica)),
+      )
+      .every(
+        ({ replicas }) => replicas.filter((replica) => among.includes(replica)).length >= majority(replicas.length),
+      );
   }
 
   /** Returns the fraction of all keys that this node replicates, from 0 to 1. */
   shareOf(node: string): number {
-    return this.shareWhere((homes) => homes.includes(node));
+    return this.shareWhere((replicas) => replicas.includes(node));
   }
 
   /** Returns the fraction of the key space whose replica list matches the predicate. */
-  shareWhere(isMeant: (homes: readonly string[]) => boolean): number {
-    return shareOfHashes({ ends: this.#ends, replicas: this.#arcs.map(({ homes }) => homes) }, isMeant);
+  shareWhere(isSelected: (replicas: readonly string[]) => boolean): number {
+    return shareOfHashes({ ends: this.#ends, replicas: this.#arcs.map(({ replicas }) => replicas) }, isSelected);
   }
 
   primary(key: string): string {
-    return this.homeReplicas(key)[0]!;
+    return this.replicasOf(key)[0]!;
   }
 
   /** Returns a text that is equal for two rings if and only if `nameOf` gives every key the same name in both. */
@@ -233,15 +239,17 @@ export class Ring {
     const [from, to] = [groupName(before), groupName(after)];
     const left = remaining(before, this.#lost);
     return {
-      homes: this.#listOf(isSettling ? left.map((home) => (after.includes(home) ? home : leaving(home))) : left),
-      learners: after.filter((home) => !left.includes(home)),
+      replicas: this.#listOf(
+        isSettling ? left.map((replica) => (after.includes(replica) ? replica : leaving(replica))) : left,
+      ),
+      learners: after.filter((replica) => !left.includes(replica)),
       group: from === to ? from : `${from} ${MOVING_TO} ${to}`,
     };
   }
 
-  #listOf(homes: readonly string[]): readonly string[] {
-    const name = homes.join(' ');
-    const list = this.#lists.get(name) ?? homes;
+  #listOf(replicas: readonly string[]): readonly string[] {
+    const name = replicas.join(' ');
+    const list = this.#lists.get(name) ?? replicas;
     this.#lists.set(name, list);
     return list;
   }
@@ -254,7 +262,7 @@ export function groupAfter({ group }: Arc): string {
 
 /** Returns a predicate for the hash ring ranges (arcs) that both nodes replicate. */
 export function sharedBy(one: string, other: string): (arc: Arc) => boolean {
-  return ({ homes }) => homes.includes(one) && homes.includes(other);
+  return ({ replicas }) => replicas.includes(one) && replicas.includes(other);
 }
 
 /** Whether the node stores this hash ring range, as a current, outgoing or incoming replica. */
@@ -266,35 +274,35 @@ export function keeps(arc: Arc, node: string): boolean {
  * Replaces lost replicas with placeholders (rule 18i). If the survivors are a minority, the list is shortened so that a
  * majority means all survivors, which preserves any write that one of them holds.
  */
-function remaining(homes: readonly string[], lost: readonly string[]): readonly string[] {
-  const left = homes.filter((home) => !lost.includes(home));
-  const gone = homes.filter((home) => lost.includes(home)).map((home) => `${home} (lost)`);
-  if (gone.length === 0) return homes;
-  const isOverruled = left.length > 0 && left.length < majority(homes.length);
+function remaining(replicas: readonly string[], lost: readonly string[]): readonly string[] {
+  const left = replicas.filter((replica) => !lost.includes(replica));
+  const gone = replicas.filter((replica) => lost.includes(replica)).map((replica) => `${replica} (lost)`);
+  if (gone.length === 0) return replicas;
+  const isOverruled = left.length > 0 && left.length < majority(replicas.length);
   return [...left, ...(isOverruled ? gone.slice(0, Math.max(0, left.length - 2)) : gone)];
 }
 
 /** Whether the node is handing this hash ring range over in a rebalance and has stopped voting on its keys. */
-export function isLeaving({ homes }: Arc, node: string): boolean {
-  return homes.includes(leaving(node));
+export function isLeaving({ replicas }: Arc, node: string): boolean {
+  return replicas.includes(leaving(node));
 }
 
 /** Whether the node votes on the keys of this hash ring range, or would again if the rebalance step were cancelled. */
 export function isVoterOrLeaving(arc: Arc, node: string): boolean {
-  return arc.homes.includes(node) || isLeaving(arc, node);
+  return arc.replicas.includes(node) || isLeaving(arc, node);
 }
 
 /**
  * Returns the placeholder for an outgoing replica in a voter list. It matches no node id, so the replica cannot vote.
  */
-function leaving(home: string): string {
-  return `${home} (leaving)`;
+function leaving(replica: string): string {
+  return `${replica} (leaving)`;
 }
 
 function namesOf(nodes: readonly string[]): readonly string[] {
   return [...new Set(nodes)].sort();
 }
 
-function groupName(homes: readonly string[]): string {
-  return homes.toSorted().join(' ');
+function groupName(replicas: readonly string[]): string {
+  return replicas.toSorted().join(' ');
 }

@@ -25,22 +25,22 @@ export function createNodeContext(
   admission: Admission,
 ): CoordinatorContext {
   const { self, clock, random, memory } = options;
-  const { stand, floor, seats } = memory;
-  const { addresses } = seats.layout ?? options.cluster;
+  const { policyState, floor, membershipConfig } = memory;
+  const { addresses } = membershipConfig.layout ?? options.cluster;
   const links = new PeerLinks({ ...options, self: self.node, heard, addresses });
   const context: CoordinatorContext = {
     self,
     clock,
     random,
     log: options.log,
-    replica: new Replica({ ...options, floor, besides: () => peerPositionsEntry(heard) }),
+    replica: new Replica({ ...options, floor, piggyback: () => peerPositionsEntry(heard) }),
     ring,
     links,
     prepareQuorums: new PrepareQuorums(self.node, links, clock),
     queue: new KeyQueue(),
     calls: new CallsInProgress(clock),
     mint: new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64()),
-    shapes: new ReceiptShapes(stand.policy, self.node, stand.settled),
+    shapes: new ReceiptShapes(policyState.policy, self.node, policyState.settled),
     attemptTimeoutMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
     counters: { ownerRounds: 0, slowRounds: 0 },
     uncommitted: new UncommittedWrites(),

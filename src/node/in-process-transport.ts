@@ -20,18 +20,18 @@ interface InProcessDeps {
 }
 
 export class InProcessTransport {
-  readonly #parts: InProcessDeps;
+  readonly #deps: InProcessDeps;
   readonly #open = new Set<InProcessPipe>();
 
-  constructor(parts: InProcessDeps) {
-    this.#parts = parts;
+  constructor(deps: InProcessDeps) {
+    this.#deps = deps;
   }
 
   /** Opens a stream for the client called `name`. Throws if authentication fails. */
   open(name: string, token: string | undefined, events: PipeEvents): InProcessPipe {
-    const who = this.#parts.access.identify({ token, certificate: undefined });
+    const who = this.#deps.access.identify({ token, certificate: undefined });
     if ('code' in who) throw new FulcrumError(who);
-    const pipe = new InProcessPipe(this.#parts, { client: name, connection: name, who }, events, () =>
+    const pipe = new InProcessPipe(this.#deps, { client: name, connection: name, who }, events, () =>
       this.#open.delete(pipe),
     );
     this.#open.add(pipe);
@@ -45,7 +45,7 @@ export class InProcessTransport {
 
   /** Closes the streams whose credentials are no longer valid. */
   usersChanged(): void {
-    for (const pipe of [...this.#open]) pipe.look();
+    for (const pipe of [...this.#open]) pipe.refresh();
   }
 
   stop(): void {
@@ -56,7 +56,7 @@ export class InProcessTransport {
 export class InProcessPipe implements Pipe {
   /** Bytes waiting to be sent. Always 0, because requests go directly to the node. */
   readonly queuedBytes = 0;
-  readonly #parts: InProcessDeps;
+  readonly #deps: InProcessDeps;
   readonly #caller: Caller & { readonly who: Identity };
   readonly #events: PipeEvents;
   readonly #forget: () => void;
@@ -64,29 +64,29 @@ export class InProcessPipe implements Pipe {
   #isClosed = false;
 
   constructor(
-    parts: InProcessDeps,
+    deps: InProcessDeps,
     caller: Caller & { readonly who: Identity },
     events: PipeEvents,
     forget: () => void,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#caller = caller;
     this.#events = events;
     this.#forget = forget;
-    this.#later(() => events.opened(parts.hello()));
+    this.#later(() => events.opened(deps.hello()));
   }
 
   /** Executes the requests. The client has already validated their keys and values. */
   send(batch: readonly PipeRequest[]): void {
     for (const { id, request } of batch)
-      this.#parts.kv.execute(request, (reply) => this.#reply(id, reply), this.#caller);
+      this.#deps.kv.execute(request, (reply) => this.#reply(id, reply), this.#caller);
   }
 
   /** Reads a key at ONE synchronously. Returns undefined if the read needs the normal request path. */
-  atHand(key: string): ValueReply | undefined {
+  readLocal(key: string): ValueReply | undefined {
     if (this.#isClosed) return undefined;
     const request = { kind: 'get', key, level: 'ONE', allowStale: false, timeoutMs: 1 } as const;
-    return this.#parts.kv.tryLocalRead?.(request, this.#caller);
+    return this.#deps.kv.tryLocalRead?.(request, this.#caller);
   }
 
   echo(batch: readonly { readonly id: number }[]): void {
@@ -94,12 +94,12 @@ export class InProcessPipe implements Pipe {
   }
 
   announce(): void {
-    this.#events.changed(this.#parts.hello());
+    this.#events.changed(this.#deps.hello());
   }
 
-  look(): void {
+  refresh(): void {
     const { who } = this.#caller;
-    if (who.grants === undefined) this.end(new FulcrumError(this.#parts.access.refusal(who, 'read', '')!));
+    if (who.grants === undefined) this.end(new FulcrumError(this.#deps.access.refusal(who, 'read', '')!));
   }
 
   /** Closes the stream and reports the reason to the client. */
@@ -119,12 +119,12 @@ export class InProcessPipe implements Pipe {
     this.#later(() => {
       const replies = this.#replies;
       this.#replies = [];
-      this.#events.replied(replies, this.#parts.now());
+      this.#events.replied(replies, this.#deps.now());
     });
   }
 
   #later(run: () => void): void {
-    this.#parts.clock.defer(() => {
+    this.#deps.clock.defer(() => {
       if (!this.#isClosed) run();
     });
   }

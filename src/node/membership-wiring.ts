@@ -10,60 +10,63 @@ import type { NodeOptions } from './node-options.js';
 import type { PeerService } from './peers/peer-service.js';
 import type { BackgroundTasks } from './repair/background-tasks.js';
 
-interface MembershipWiringDeps extends Omit<MemberLifecycleDeps, 'learner' | 'register' | 'onSeats' | 'onLayout'> {
+interface MembershipWiringDeps extends Omit<
+  MemberLifecycleDeps,
+  'learner' | 'register' | 'onMembershipChange' | 'onLayout'
+> {
   readonly background: BackgroundTasks;
   /** The cluster's initial configuration. */
   readonly cluster: NodeOptions['cluster'];
   /** Executes a read or write that the node itself issues. */
   readonly execute: Kv['execute'];
   /** Called when the membership configuration changes, and when this node becomes a voter. */
-  readonly onSeats: () => void;
+  readonly onMembershipChange: () => void;
 }
 
 export interface MembershipComponents {
   readonly members: MemberLifecycle;
-  readonly mover: Rebalancer;
+  readonly rebalancer: Rebalancer;
   readonly changes: MemberChanges;
   /** Handlers for peer requests and link events. */
   readonly service: Pick<PeerService, 'members' | 'background'>;
 }
 
-export function wireMembership(parts: MembershipWiringDeps): MembershipComponents {
-  const { context, ring, background, execute } = parts;
+export function wireMembership(deps: MembershipWiringDeps): MembershipComponents {
+  const { context, ring, background, execute } = deps;
   const { trees, keyRepair, throttle } = background;
-  const learner = new Learner({ context, ring, trees, keyRepair, throttle, epoch: () => members.seats.epoch });
-  const register = new MembershipRegister(context, execute, (seats) => members.adopt(seats));
+  const learner = new Learner({ context, ring, trees, keyRepair, throttle, epoch: () => members.config.epoch });
+  const register = new MembershipRegister(context, execute, (config) => members.adopt(config));
   const members: MemberLifecycle = new MemberLifecycle({
-    ...parts,
+    ...deps,
     learner,
     register,
     onVote: () => {
       answers.onVoting();
-      parts.onVote();
+      deps.onVote();
     },
-    onSeats: () => {
+    onMembershipChange: () => {
       learner.forgetEarlier();
-      mover.poll();
-      parts.onSeats();
+      rebalancer.poll();
+      deps.onMembershipChange();
     },
     onLayout: () => trees.onLayoutChanged(),
   });
-  const mover = new Rebalancer({ context, ring, learner, register, members });
+  const rebalancer = new Rebalancer({ context, ring, learner, register, members });
   const answers = new MembershipHandler({
     context,
     ring,
     trees,
     keyRepair,
     members,
-    mover,
+    rebalancer,
     throttle,
-    epoch: () => members.seats.epoch,
+    epoch: () => members.config.epoch,
     others: (request, done) => background.answer(request, done),
   });
   return {
     members,
-    mover,
-    changes: new MemberChanges({ context, cluster: parts.cluster, members, register }),
+    rebalancer,
+    changes: new MemberChanges({ context, cluster: deps.cluster, members, register }),
     service: {
       members,
       background: {

@@ -3,7 +3,7 @@ import type { Layout } from '../core/members/rebalance-plan.js';
 import type { ProcessId } from '../core/register/ballot.js';
 import type { Policy, PolicyState } from '../core/policy.js';
 import type { Clock } from '../ports/clock.js';
-import type { FollowCodec, MetadataCodec, RecordCodec } from '../ports/codecs.js';
+import type { OwnerWriteCodec, MetadataCodec, RecordCodec } from '../ports/codecs.js';
 import type { Log } from '../ports/log.js';
 import type { PeerTransport } from '../ports/peers.js';
 import type { Random } from '../ports/random.js';
@@ -35,8 +35,8 @@ export interface NodeOptions {
   readonly createdKeysMax?: number | undefined;
   /** False makes a replica coordinate every write that it receives. Only tests set it, to make coordinators compete. */
   readonly forwardsWrites?: boolean | undefined;
-  readonly noteCodec: MetadataCodec;
-  readonly followCodec: FollowCodec;
+  readonly metadataCodec: MetadataCodec;
+  readonly ownerWriteCodec: OwnerWriteCodec;
   readonly recordCodec: RecordCodec;
   /** How many requests must be in flight before new keys skip the prepare round. Only tests set it. */
   readonly firstWriteLoadMin?: number | undefined;
@@ -45,11 +45,11 @@ export interface NodeOptions {
   /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */
   readonly counterfactualShare?: number | undefined;
   /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
-  readonly onStand?: (stand: PolicyState) => void;
+  readonly onPolicyState?: (policyState: PolicyState) => void;
   /** Persistent metadata, loaded from the store. */
   readonly memory: PersistentMetadata;
   /** Whether the local startup checks found no sign of lost data. */
-  readonly isWhole: boolean;
+  readonly isWalIntact: boolean;
   /** Called when the current or planned placement of keys may have changed. */
   readonly onLayout?: () => void;
   /** Called once this node is decommissioned and a majority of the remaining nodes knows it. */
@@ -57,7 +57,7 @@ export interface NodeOptions {
   /** Called when this node becomes a voter. */
   readonly onVote?: () => void;
   /** Called when a peer reports that this node has lost data. The process must restart and recover as a learner. */
-  readonly onDoubt: (doubt: string) => void;
+  readonly onDataLoss: (lossEvidence: string) => void;
   /** Called on disk failure. The process must exit, because it cannot make writes durable. */
   readonly onFatal: (error: Error) => void;
 }

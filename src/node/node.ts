@@ -75,7 +75,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     );
     this.#options = options;
     const { self, cluster, store, memory } = options;
-    this.#ring = new Ring({ ...(memory.seats.layout ?? cluster), lost: lostIn(memory.seats) });
+    this.#ring = new Ring({ ...(memory.membershipConfig.layout ?? cluster), lost: lostIn(memory.membershipConfig) });
     const heard = new PeerWalPositions(self.node, memory.heard);
     this.#context = createNodeContext(options, heard, this.#ring, this.#admission);
     this.live = new LiveStatsCollector({
@@ -88,10 +88,10 @@ export class Node implements Kv, NodeClock, RequestOwner {
       context: this.#context,
       ring: this.#ring,
       store,
-      codec: options.noteCodec,
+      codec: options.metadataCodec,
       memoryScale,
       memory,
-      onStand: options.onStand ?? (() => undefined),
+      onPolicyState: options.onPolicyState ?? (() => undefined),
       acknowledgedOf: (key) => this.live.acknowledgedOf(key),
       calls: () => this.live.calls + this.#context.replica.served,
       transferLimits: options.transferLimits,
@@ -111,7 +111,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
         this.#background.start();
         options.onVote?.();
       },
-      onSeats: () => options.onLayout?.(),
+      onMembershipChange: () => options.onLayout?.(),
     });
     this.#router = this.#createRouter();
     this.#localReads = new LocalReadFastPath(this, this.#context, this.#background.policy, this.#admission);
@@ -119,7 +119,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       store,
       context: this.#context,
       epochs: () => (this.#membership.members.votes ? this.epochs : undefined),
-      policy: () => this.stand.policy,
+      policy: () => this.policyState.policy,
       execute: this.#executeInternal,
     });
     this.#context.timed = (write) => this.live.timed(write);
@@ -159,24 +159,24 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   /** This node's current PACELC policy, and the counter (epoch) that rises with each policy change. */
-  get stand(): PolicyState {
-    return this.#background.policy.stand;
+  get policyState(): PolicyState {
+    return this.#background.policy.policyState;
   }
 
   /** Changes the cluster's policy and reports progress. A non-voter refuses, because its policy may be outdated. */
   changePolicy(...[policy, report]: Parameters<AdminService['changePolicy']>): void {
-    const { votes, standing } = this.#membership.members;
+    const { votes, memberStatus } = this.#membership.members;
     if (votes) this.#background.policy.change(policy, report);
-    else report(refusedChange(policy, this.stand.epoch, standing.reason));
+    else report(refusedChange(policy, this.policyState.epoch, memberStatus.reason));
   }
 
   /** The policy and membership epochs, which every request between nodes carries. */
   get epochs(): Epochs {
-    return { policy: this.stand.epoch, config: this.#membership.members.seats.epoch };
+    return { policy: this.policyState.epoch, config: this.#membership.members.config.epoch };
   }
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
-    this.#execute(this.live.received(request, this.stand.policy), done, {
+    this.#execute(this.live.received(request, this.policyState.policy), done, {
       origin: 'client',
       connection: caller?.connection ?? '',
     });
@@ -198,11 +198,11 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   /** Returns the nodes whose data an operator has declared lost. */
-  readonly lost = (): readonly string[] => lostIn(this.#membership.members.seats);
+  readonly lost = (): readonly string[] => lostIn(this.#membership.members.config);
 
   /** Whether this node votes and, if not, why. */
-  get standing(): MemberStatus {
-    return this.#membership.members.standing;
+  get memberStatus(): MemberStatus {
+    return this.#membership.members.memberStatus;
   }
 
   get id(): string {
@@ -219,7 +219,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   /** Whether this node can serve requests: it votes, has loaded the user list and can reach a majority. */
   ready(): boolean {
-    const nodes = this.#ring.homeReplicas(MEMBERSHIP_KEY);
+    const nodes = this.#ring.replicasOf(MEMBERSHIP_KEY);
     const reachable = nodes.filter((id) => id === this.id || this.reaches(id)).length;
     const isReady = this.#membership.members.votes && this.#users.isKnown && !this.#stopping;
     return isReady && reachable >= majority(nodes.length);
@@ -247,12 +247,12 @@ export class Node implements Kv, NodeClock, RequestOwner {
   #state(): NodeState {
     return {
       ready: this.ready(),
-      standing: this.standing,
+      memberStatus: this.memberStatus,
       members: {
         epoch: this.epochs.config,
         layout: this.layout,
         lost: this.lost(),
-        moved: this.#membership.mover.moved,
+        moved: this.#membership.rebalancer.moved,
       },
       inFlightRequests: this.#admission.requests,
       peers: this.#context.links.stats().map((link) => ({ ...link, ...this.#background.peerStats(link.id) })),
@@ -280,9 +280,9 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   /** Reads this node's copy of a key without contacting or repairing any replica. */
   inspect(...[key, done]: Parameters<AdminService['inspect']>): void {
-    const { homes, learners } = this.#ring.arcOf(key);
+    const { replicas, learners } = this.#ring.arcOf(key);
     const placement = {
-      voters: homes.filter((id) => this.#ring.isMember(id)),
+      voters: replicas.filter((id) => this.#ring.isMember(id)),
       learners,
       addresses: this.layout.addresses,
     };
@@ -297,7 +297,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   async #drain(): Promise<void> {
     this.#membership.members.stop();
-    this.#membership.mover.stop();
+    this.#membership.rebalancer.stop();
     this.#background.stop();
     this.live.stop();
     this.#router.reservations.clear();
@@ -318,7 +318,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     const { members } = this.#membership;
     if (this.#stopping && origin !== 'self') done(refusals.stopping());
     else if (!members.votes) {
-      const refusal = refusals.notVoting(members.standing.reason);
+      const refusal = refusals.notVoting(members.memberStatus.reason);
       if (origin !== 'client' || isRangeRequest(request)) done(refusal);
       else this.#refuse(request, refusal, source, done);
     } else if (request.kind === 'list')
@@ -349,9 +349,9 @@ export class Node implements Kv, NodeClock, RequestOwner {
     const bytes = sizeOf(request);
     const full = this.#admission.take(bytes, connection);
     if (full !== undefined) return this.#refuse(request, refusals.overloaded(full), source, done);
-    const homes = this.#ring.homeReplicas(request.key);
+    const replicas = this.#ring.replicasOf(request.key);
     const startedMs = this.#options.clock.monotonicMs();
-    const pending = new PendingRequest(this, request, this.#levelOf(request), homes, startedMs, done);
+    const pending = new PendingRequest(this, request, this.#levelOf(request), replicas, startedMs, done);
     pending.source = source;
     pending.heldBytes = bytes;
     this.#router.route(pending);
@@ -387,6 +387,6 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   #levelOf(request: GetRequest | MutateRequest | ScanRequest): Level {
-    return request.level ?? defaultLevel(this.stand.policy);
+    return request.level ?? defaultLevel(this.policyState.policy);
   }
 }

@@ -59,7 +59,7 @@ export interface LiveSource {
 export interface AdminCalls {
   status(timeoutMs: number): Promise<NodeReport>;
   /** Resolves with the final step. A timeout ends the call but does not cancel the policy change. */
-  changePolicy(policy: Policy, timeoutMs: number, hear?: (step: PolicyStep) => void): Promise<PolicyStep>;
+  changePolicy(policy: Policy, timeoutMs: number, onStep?: (step: PolicyStep) => void): Promise<PolicyStep>;
   /** Lists the conflict ledger entries after the cursor `after`. Pass '' for the first page. */
   conflicts(after: string, limit: number, timeoutMs: number): Promise<ConflictPage>;
   /** Reads full records for as many of `keys` as fit in one message. The node must be a replica of each. */

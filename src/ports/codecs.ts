@@ -1,17 +1,17 @@
 /** Binary codecs for the data that a node stores and replicates. */
 import type { Ballot } from '../core/register/ballot.js';
 import type { Conflict } from '../core/repair/conflict-ledger.js';
-import type { FollowContext, FollowMessage } from '../core/register/owner-path.js';
+import type { OwnerWriteContext, OwnerWriteMessage } from '../core/register/owner-path.js';
 import type { StoredHint } from '../core/repair/hints.js';
 import type { ReplicaRecord } from '../core/register/register.js';
 
-export interface Follows {
-  readonly context: FollowContext;
-  readonly messages: readonly FollowMessage[];
+export interface OwnerWrites {
+  readonly context: OwnerWriteContext;
+  readonly messages: readonly OwnerWriteMessage[];
 }
 
 /** A batch of consensus writes that skip the prepare round, together with its encoded bytes. */
-export interface PackedFollows extends Follows {
+export interface PackedOwnerWrites extends OwnerWrites {
   readonly packed: Uint8Array;
 }
 
@@ -19,10 +19,10 @@ export interface PackedFollows extends Follows {
  * Encodes a batch of consensus writes that skip the prepare round. The same bytes are sent to replicas and appended to
  * their write-ahead logs.
  */
-export interface FollowCodec {
-  pack(follows: Follows): Uint8Array;
+export interface OwnerWriteCodec {
+  pack(ownerWrites: OwnerWrites): Uint8Array;
   /** Throws if the bytes are malformed. */
-  unpack(bytes: Uint8Array): Follows;
+  unpack(bytes: Uint8Array): OwnerWrites;
 }
 
 /**

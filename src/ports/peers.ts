@@ -8,7 +8,7 @@ import type {
   ReadMessage,
   WriteMessage,
 } from '../core/register/peer-message.js';
-import type { PackedFollows } from './codecs.js';
+import type { PackedOwnerWrites } from './codecs.js';
 import type { BackgroundMessage, RepairReply } from '../core/repair/repair-message.js';
 import type { Reply, Request } from '../core/request.js';
 
@@ -34,8 +34,8 @@ export type RequestFrame =
   | (FrameHead & { readonly kind: 'repair'; readonly messages: readonly BackgroundMessage[] });
 
 /** A batch of consensus writes that skip the prepare round and are replicated in one round trip. */
-export interface FollowFrame extends FrameHead, PackedFollows {
-  readonly kind: 'follow';
+export interface OwnerWriteFrame extends FrameHead, PackedOwnerWrites {
+  readonly kind: 'ownerWrite';
 }
 
 /** A batch of reads that only checks whether the replica has the same accepted ballots. */
@@ -57,7 +57,7 @@ interface WriteFrame extends FrameHead {
 }
 
 /** A batch that gets a single reply ({@link AgreedFrame}) instead of one per message. */
-export type SingleReplyFrame = FollowFrame | CompareFrame | WriteFrame | CreateFrame;
+export type SingleReplyFrame = OwnerWriteFrame | CompareFrame | WriteFrame | CreateFrame;
 
 interface FrameHead {
   /** The frame id, chosen by the sender and returned as `to` in replies. */
@@ -125,7 +125,7 @@ export interface AgreedFrame {
 export interface PeerTransport {
   start(receiver: LinkReceiver): void;
   /** Sets the cluster's members, and closes links to any other node. */
-  know(members: Readonly<{ [node: string]: MemberAddress }>): void;
+  setPeers(members: Readonly<{ [node: string]: MemberAddress }>): void;
   /** Encodes the frame once and sends it to each peer in `to`. Peers whose link is down are skipped. */
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void;
   /** Returns the bytes waiting in the send queue for this peer. */

@@ -63,7 +63,7 @@ export interface FrameReplay {
 export interface StoreBatch {
   readonly frames?: readonly StoreFrame[];
   readonly records: readonly StoreChange[];
-  readonly notes: readonly MetadataChange[];
+  readonly metadata: readonly MetadataChange[];
   /** A batch without this field invalidates the saved summary. */
   readonly summary?: SummaryChange | undefined;
 }
@@ -75,7 +75,9 @@ export interface SummaryChange {
   readonly snapshot?: Uint8Array | undefined;
 }
 
-/** Keeps the record summary (the Merkle trees and counts, as opaque bytes) consistent with the records across crashes. */
+/**
+ * Keeps the record summary (the Merkle trees and counts, as opaque bytes) consistent with the records across crashes.
+ */
 export interface SummaryStore {
   /** Whether there is no valid snapshot, or the deltas have outgrown it. */
   needsSnapshot(): boolean;
@@ -127,7 +129,13 @@ export interface Store {
    */
   scan(after: string, limit: number, done: Done<RecordPage>): void;
   /** Pages through the metadata entries with this name prefix, in byte order. Pass '' as `after` to start. */
-  notes(space: MetadataSpace, prefix: string, after: string, limit: number, done: Done<readonly MetadataEntry[]>): void;
+  metadata(
+    space: MetadataSpace,
+    prefix: string,
+    after: string,
+    limit: number,
+    done: Done<readonly MetadataEntry[]>,
+  ): void;
   /**
    * Pages through the expiry index up to `until`, ordered by time and key. Pass null as `after` to start. Entries are
    * written atomically with their records but may be outdated. Records older than the index have no entry.

@@ -38,7 +38,7 @@ export const HELLO: Hello = {
   clock: 1_700_000_000_000_000,
 };
 
-export const EDITIONS: ClusterVersions = {
+export const VERSIONS: ClusterVersions = {
   release: '1.2.3',
   wireVersion: WIRE_VERSION_MAX,
   commonWireVersion: 8,
@@ -161,7 +161,7 @@ export async function startWire(given: Partial<GrpcServerOptions> = {}): Promise
     address: '127.0.0.1:0',
     kv,
     hello: () => HELLO,
-    editions: () => EDITIONS,
+    versions: () => VERSIONS,
     now: () => HELLO.clock,
     admin,
     live: new FakeLive(),

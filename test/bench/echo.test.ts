@@ -1,11 +1,11 @@
 import test from 'ava';
 import { EchoClient } from '../../bench/echo.js';
-import { world } from '../client/client-fixture.js';
+import { createFixture } from '../client/client-fixture.js';
 
 const CLIENT = { node: 'bench', incarnation: '00000000000000cc' };
 
 test('echo requests from one event loop iteration are sent as one batch per node', async (t) => {
-  const { clock, cluster } = world();
+  const { clock, cluster } = createFixture();
   const opening = EchoClient.open(['n1:7401', 'n2:7401'], { transport: cluster, clock, client: CLIENT });
   await clock.turn();
   const client = await opening;
@@ -24,7 +24,7 @@ test('echo requests from one event loop iteration are sent as one batch per node
 });
 
 test('a lost connection fails in-flight and later echo requests', async (t) => {
-  const { clock, cluster } = world();
+  const { clock, cluster } = createFixture();
   const opening = EchoClient.open(['n1:7401'], { transport: cluster, clock, client: CLIENT });
   await clock.turn();
   const client = await opening;
@@ -36,7 +36,7 @@ test('a lost connection fails in-flight and later echo requests', async (t) => {
 });
 
 test('opening an echo client fails if any address is unreachable', async (t) => {
-  const { clock, cluster } = world();
+  const { clock, cluster } = createFixture();
   cluster.down.add('n2');
   const opening = EchoClient.open(['n1:7401', 'n2:7401'], { transport: cluster, clock, client: CLIENT });
   const refused = t.throwsAsync(opening, { message: 'connection refused' });

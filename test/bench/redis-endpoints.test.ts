@@ -15,7 +15,7 @@ withRedis("redis-benchmark runs against Redis, a node's Redis port and fulcrum r
   const measured = (await measureRedisEndpoints({ seconds: 0.1, warmup: 0.1, rounds: 1 }))!;
   t.deepEqual(
     measured.rows.map(({ command, door }) => `${command} ${door}`),
-    COMMANDS.flatMap((command) => ENDPOINTS.map((door) => `${command} ${door}`)),
+    COMMANDS.flatMap((command) => ENDPOINTS.map((endpoint) => `${command} ${endpoint}`)),
   );
   t.true(measured.rows.every(({ perSecond, share }) => perSecond > 0 && share > 0));
   t.is(redisEndpointLines(measured).length, 1 + measured.rows.length);

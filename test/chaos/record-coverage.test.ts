@@ -101,7 +101,9 @@ covers(
     // These members do not read or write values, so there is nothing to record.
     ...['cluster', 'breakers', 'metrics', 'onEvent', 'close', 'resolve'],
     // These members are internal to the SDK.
-    ...['dispatch', 'updater', 'own', 'atHand', 'followKeys', 'listKeys', 'tapped'],
+    ...['dispatch', 'updater', 'localNodeId', 'readLocal', 'subscribeToKeys', 'listKeys', 'withTap'],
+    // These members are deprecated aliases of internal ones.
+    ...['own', 'atHand', 'followKeys', 'tapped'],
   ],
 );
 covers<Session>('session', (db) => db.session(), KEY_CALLS, ['token', 'keys', 'forget']);

@@ -40,7 +40,7 @@ class FakeNode implements AdminCalls {
     return this.#unlessDown({ ...report, peerReleases: {} } as unknown as NodeReport);
   }
 
-  changePolicy(_policy: string, _timeoutMs: number, hear?: (step: PolicyStep) => void): Promise<PolicyStep> {
+  changePolicy(_policy: string, _timeoutMs: number, onStep?: (step: PolicyStep) => void): Promise<PolicyStep> {
     const whole = {
       phase: 'done',
       policy: 'PA/EC',
@@ -51,7 +51,7 @@ class FakeNode implements AdminCalls {
       reason: '',
     };
     const steps = this.steps.map((step) => ({ ...whole, ...step }) as PolicyStep);
-    for (const step of steps) hear?.(step);
+    for (const step of steps) onStep?.(step);
     return this.#unlessDown(steps.at(-1)!);
   }
 

@@ -20,44 +20,44 @@ export const NO_CHANGES: ChangeTransport = { follow: () => () => undefined };
 /** Fixes jitter at half of its range. */
 export const HALF: Random = { unit: () => 0.5, hex64: () => '00000000000000cc' };
 
-export interface World {
+export interface ClientFixture {
   readonly clock: FakeClock;
   readonly cluster: FakeCluster;
 }
 
-export interface Connected extends World {
+export interface Connected extends ClientFixture {
   readonly client: Client;
 }
 
-export function world(options: FakeClusterOptions = {}): World {
+export function createFixture(options: FakeClusterOptions = {}): ClientFixture {
   const clock = new FakeClock();
   return { clock, cluster: new FakeCluster(clock, options) };
 }
 
 /** The returned promise settles only if the test advances the fake clock. */
 export function opening(
-  { clock, cluster }: World,
+  { clock, cluster }: ClientFixture,
   given: readonly SeedNode[] = [{ address: cluster.addressOf('n1') }],
   options: ClientOptions = {},
   random: Random = HALF,
   changes: ChangeTransport = NO_CHANGES,
 ): Promise<Client> {
   const values = { codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
-  const parts = { transport: cluster, changes, clock, random, ...values };
-  return Client.open(settingsOf(options, given), parts);
+  const deps = { transport: cluster, changes, clock, random, ...values };
+  return Client.open(settingsOf(options, given), deps);
 }
 
 export async function connected(
   options: ClientOptions & FakeClusterOptions & { readonly random?: Random } = {},
 ): Promise<Connected> {
-  const here = world(options);
+  const here = createFixture(options);
   const client = opening(here, undefined, options, options.random);
   await here.clock.turn();
   return { ...here, client: await client };
 }
 
 /** Makes each listed node reply after its delay in milliseconds. Unlisted nodes never reply. */
-export function answersAfter({ cluster, clock }: World, delaysMs: Record<string, number>): void {
+export function answersAfter({ cluster, clock }: ClientFixture, delaysMs: Record<string, number>): void {
   cluster.script = (node, request) => {
     const delayMs = delaysMs[node];
     const { pipe, sent } = cluster.received.findLast((one) => one.request === request)!;
@@ -75,14 +75,14 @@ export function goodReply(node: string, request: Request): Reply {
 }
 
 /** Returns the number of requests that each node received. */
-export function askedOf({ cluster }: World): Record<string, number> {
+export function askedOf({ cluster }: ClientFixture): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const { node } of cluster.received) counts[node] = (counts[node] ?? 0) + 1;
   return counts;
 }
 
 /** Advances the fake clock until the promise settles. */
-export async function settled<T>({ clock }: World, call: Promise<T>, stepMs = 10): Promise<T> {
+export async function settled<T>({ clock }: ClientFixture, call: Promise<T>, stepMs = 10): Promise<T> {
   const state = { isSettled: false };
   const end = (): void => void (state.isSettled = true);
   call.then(end, end);
@@ -91,13 +91,13 @@ export async function settled<T>({ clock }: World, call: Promise<T>, stepMs = 10
 }
 
 /** Returns a key with exactly these replicas, in ring order. */
-export function keyOf(homes: readonly string[], nodes: readonly string[] = ['n1', 'n2', 'n3']): string {
-  const ring = new Ring({ nodes, replicas: homes.length });
+export function keyOf(replicas: readonly string[], nodes: readonly string[] = ['n1', 'n2', 'n3']): string {
+  const ring = new Ring({ nodes, replicas: replicas.length });
   for (let i = 0; i < 10_000; i += 1) {
     const key = `key-${i}`;
-    if (ring.homeReplicas(key).join() === homes.join()) return key;
+    if (ring.replicasOf(key).join() === replicas.join()) return key;
   }
-  throw new Error(`no key has the home replicas ${homes.join()}`);
+  throw new Error(`no key has the home replicas ${replicas.join()}`);
 }
 
 export async function fails(t: ExecutionContext, call: Promise<unknown>, code: ErrorCode): Promise<FulcrumError> {

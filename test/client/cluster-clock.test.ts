@@ -50,19 +50,19 @@ test('one node of three with a fast clock does not determine the estimated clust
 test('timestamps are adopted only within the allowed clock skew', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 });
-  t.true(clock.follow(T0 + 500_000, 0));
+  t.true(clock.advancePast(T0 + 500_000, 0));
   t.is(clock.mint(0).time, T0 + 500_001);
-  t.false(clock.follow(T0 + 500_002, 0));
+  t.false(clock.advancePast(T0 + 500_002, 0));
   t.is(clock.mint(0).time, T0 + 500_002);
-  t.true(clock.follow(T0 + 1, 0), 'an earlier timestamp is already covered');
+  t.true(clock.advancePast(T0 + 1, 0), 'an earlier timestamp is already covered');
 });
 
 test('out-of-range clock readings and timestamps are ignored', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 });
   for (const wrong of [NaN, Infinity, -1, 0, 1.5, 9e15]) clock.learn('n1', { sentMs: 1, receivedMs: 1, clock: wrong });
-  t.true(clock.follow(NaN, 0));
-  t.false(clock.follow(Infinity, 0));
+  t.true(clock.advancePast(NaN, 0));
+  t.false(clock.advancePast(Infinity, 0));
   t.is(clock.mint(0).time, T0 + 1);
 });
 

@@ -1,11 +1,11 @@
 /** A last-writer-wins write loses to an earlier write if its timestamp is behind the cluster's time. */
 import test from 'ava';
 import type { MutateRequest } from '../../src/core/request.js';
-import { answersAfter, connected, opening, settled, world, type World } from './client-fixture.js';
+import { answersAfter, connected, opening, settled, createFixture, type ClientFixture } from './client-fixture.js';
 import { valueReply } from './fake-cluster.js';
 
 /** Returns by how many milliseconds the last write's timestamp is off. Call it before the time advances. */
-function errorMs({ cluster, clock }: World, aheadMs: number): number {
+function errorMs({ cluster, clock }: ClientFixture, aheadMs: number): number {
   const { request } = cluster.received.findLast((one) => one.request.kind === 'mutate')!;
   const { time } = (request as MutateRequest).operation.id;
   return Math.abs((time - clock.physicalMicros()) / 1_000 - aheadMs);
@@ -14,7 +14,7 @@ function errorMs({ cluster, clock }: World, aheadMs: number): number {
 for (const aheadMs of [0, 60_000]) {
   for (const idleMs of [0, 600_000]) {
     test(`a late reply does not set timestamps back (nodes ${aheadMs} ms ahead, idle for ${idleMs} ms)`, async (t) => {
-      const here = world({ nodes: ['n1'], replicas: 1 });
+      const here = createFixture({ nodes: ['n1'], replicas: 1 });
       const { cluster, clock } = here;
       cluster.clockAhead.set('n1', aheadMs * 1_000);
       const client = await settled(here, opening(here), 0);
@@ -45,7 +45,7 @@ test('a write after the caller blocked the event loop has the present time', asy
 });
 
 test('a slow handshake does not put the first write in the future', async (t) => {
-  const here = world({ nodes: ['n1'], replicas: 1 });
+  const here = createFixture({ nodes: ['n1'], replicas: 1 });
   const connecting = opening(here);
   here.clock.nowMs += 80;
   const client = await settled(here, connecting, 0);

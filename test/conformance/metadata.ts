@@ -1,22 +1,22 @@
 /** Conformance tests for a store's metadata entries, record removal and scans. */
 import type { Check } from './opened-store.js';
 import { oddKeys, promiseOnly, textOf, textRecord, tombstone } from './records.js';
-import { list, notes, read, scan, write } from './store-calls.js';
+import { list, metadata, read, scan, write } from './store-calls.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const names = (found: readonly { readonly name: string }[]): string[] => found.map(({ name }) => name);
 
-export function checkNotes(check: Check): void {
+export function checkMetadata(check: Check): void {
   check('a metadata entry can be read, replaced and removed, also after reopening', async (t, { store, reopen }) => {
     await write(store, [], [{ space: 'conflict', name: 'a', bytes: bytes('one') }]);
     await write(store, [], [{ space: 'conflict', name: 'a', bytes: bytes('two') }]);
     const again = await reopen();
     t.deepEqual(
-      (await notes(again)).map(({ name, bytes: found }) => [name, Buffer.from(found).toString()]),
+      (await metadata(again)).map(({ name, bytes: found }) => [name, Buffer.from(found).toString()]),
       [['a', 'two']],
     );
     await write(again, [], [{ space: 'conflict', name: 'a', bytes: null }]);
-    t.deepEqual(await notes(again), []);
+    t.deepEqual(await metadata(again), []);
   });
 
   check('metadata entries are listed in order, with a prefix, cursor and limit', async (t, { store }) => {
@@ -26,11 +26,11 @@ export function checkNotes(check: Check): void {
       [],
       [...all].reverse().map((name) => ({ space: 'conflict' as const, name, bytes: bytes(name) })),
     );
-    t.deepEqual(names(await notes(store)), all);
-    t.deepEqual(names(await notes(store, 'b/')), ['b/1', 'b/2', 'b/3']);
-    t.deepEqual(names(await notes(store, 'b/', 'b/1')), ['b/2', 'b/3']);
-    t.deepEqual(names(await notes(store, '', '', 2)), ['a', 'b/1']);
-    t.deepEqual(names(await notes(store, '', 'c')), []);
+    t.deepEqual(names(await metadata(store)), all);
+    t.deepEqual(names(await metadata(store, 'b/')), ['b/1', 'b/2', 'b/3']);
+    t.deepEqual(names(await metadata(store, 'b/', 'b/1')), ['b/2', 'b/3']);
+    t.deepEqual(names(await metadata(store, '', '', 2)), ['a', 'b/1']);
+    t.deepEqual(names(await metadata(store, '', 'c')), []);
   });
 
   check('a prefix matches metadata names at the edges of the Unicode range', async (t, { store }) => {
@@ -40,11 +40,11 @@ export function checkNotes(check: Check): void {
       [],
       all.map((name) => ({ space: 'conflict' as const, name, bytes: bytes(name) })),
     );
-    t.deepEqual(names(await notes(store, 'b')), all.slice(0, 6));
-    t.deepEqual(names(await notes(store, 'b\ud7ff')), all.slice(1, 3));
-    t.deepEqual(names(await notes(store, 'b\u{10ffff}')), all.slice(4, 6));
-    t.deepEqual(names(await notes(store, 'b\u{10ffff}', 'b\u{10ffff}')), all.slice(5, 6));
-    t.deepEqual(names(await notes(store, 'b', '', 1)), ['b']);
+    t.deepEqual(names(await metadata(store, 'b')), all.slice(0, 6));
+    t.deepEqual(names(await metadata(store, 'b\ud7ff')), all.slice(1, 3));
+    t.deepEqual(names(await metadata(store, 'b\u{10ffff}')), all.slice(4, 6));
+    t.deepEqual(names(await metadata(store, 'b\u{10ffff}', 'b\u{10ffff}')), all.slice(5, 6));
+    t.deepEqual(names(await metadata(store, 'b', '', 1)), ['b']);
   });
 
   check('a metadata listing excludes records and other namespaces', async (t, { store }) => {
@@ -56,7 +56,7 @@ export function checkNotes(check: Check): void {
         { space: 'hint', name: 'b', bytes: bytes('h') },
       ],
     );
-    t.deepEqual(await notes(store), []);
+    t.deepEqual(await metadata(store), []);
     t.deepEqual(
       (await scan(store)).entries.map(({ key }) => key),
       ['a'],

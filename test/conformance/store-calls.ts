@@ -16,10 +16,10 @@ export function read(store: Store, keys: readonly string[]): Promise<readonly (R
 export function write(
   store: Store,
   records: readonly StoreChange[],
-  notes: readonly MetadataChange[] = [],
+  metadata: readonly MetadataChange[] = [],
 ): Promise<void> {
   return new Promise((resolve, reject) => {
-    store.write({ records, notes }, (error) => {
+    store.write({ records, metadata }, (error) => {
       if (error === null) resolve();
       else reject(error);
     });
@@ -36,9 +36,9 @@ export function scan(store: Store, after = '', limit = 1000): Promise<RecordPage
 }
 
 /** Lists the metadata entries in the `conflict` namespace. */
-export function notes(store: Store, prefix = '', after = '', limit = 1000): Promise<readonly MetadataEntry[]> {
+export function metadata(store: Store, prefix = '', after = '', limit = 1000): Promise<readonly MetadataEntry[]> {
   return new Promise((resolve, reject) => {
-    store.notes('conflict', prefix, after, limit, (error, found) => {
+    store.metadata('conflict', prefix, after, limit, (error, found) => {
       if (error === null) resolve(found);
       else reject(error);
     });

@@ -4,7 +4,7 @@ import type { ReplicaRecord } from '../../src/core/register/register.js';
 import { NO_KEYS } from '../../src/core/scan/key-range.js';
 import { checkExpiries } from './expiries.js';
 import { checkListing } from './listing.js';
-import { checkNotes, checkRemoval } from './metadata.js';
+import { checkMetadata, checkRemoval } from './metadata.js';
 import type { Check, OpenedStore } from './opened-store.js';
 import { oddKeys, plain, recordKinds, recordOf, textOf, textRecord, tombstone } from './records.js';
 import { EVERYTHING, list, read, write } from './store-calls.js';
@@ -31,7 +31,7 @@ export function describeStore(test: TestFn, harness: StoreHarness): void {
   checkListing(check);
   checkManyAtOnce(check);
   checkExpiries(check);
-  checkNotes(check);
+  checkMetadata(check);
   checkRemoval(check);
   checkClosing(check);
 }

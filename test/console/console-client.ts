@@ -2,7 +2,7 @@
 import type { ConsoleView, Control } from '../../src/console/api.js';
 import type { KeyReplies, KeyRequest } from '../../src/console/keys/key-api.js';
 
-export function talkTo(address: string) {
+export function consoleClient(address: string) {
   const url = new URL(address);
   const headers = { 'content-type': 'application/json', 'x-fulcrum-token': url.hash.replace('#token=', '') };
   const post = (path: string, body: object) =>

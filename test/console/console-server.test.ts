@@ -126,10 +126,10 @@ const REFUSED: readonly (readonly [why: string, status: number, headers: Readonl
 for (const [why, expected, headers] of REFUSED) {
   test(`a control request with ${why} is rejected without effect`, async (t) => {
     const { control, cluster } = await serve(t);
-    const { status, body, headers: said } = await control({ do: 'kill', node: 'n1' }, headers);
+    const { status, body, headers: text } = await control({ do: 'kill', node: 'n1' }, headers);
     t.is(status, expected);
     t.truthy((JSON.parse(body) as { readonly error: { readonly message: string } }).error.message);
-    t.is(said['access-control-allow-origin'], undefined);
+    t.is(text['access-control-allow-origin'], undefined);
     t.deepEqual(cluster.asked, []);
   });
 }
@@ -137,9 +137,9 @@ for (const [why, expected, headers] of REFUSED) {
 test('a CORS preflight request is denied', async (t) => {
   const { ask, cluster } = await serve(t);
   const headers = { origin: 'http://evil.example', 'access-control-request-method': 'POST' };
-  const { status, headers: said } = await ask('/api/control', headers, 'OPTIONS');
+  const { status, headers: text } = await ask('/api/control', headers, 'OPTIONS');
   t.is(status, 405);
-  t.is(said['access-control-allow-origin'], undefined);
+  t.is(text['access-control-allow-origin'], undefined);
   t.deepEqual(cluster.asked, []);
 });
 

@@ -50,13 +50,13 @@ test('faults injected outside the console are shown until they end', async (t) =
   const { console, cluster } = started(t);
   cluster.injectFault('n2', 'n3', '100 KB/s');
   cluster.states.set('n1', 'paused');
-  cluster.insides.set('n2', 'clock +1000 ms');
+  cluster.nodeFaults.set('n2', 'clock +1000 ms');
   const seen = await console.freshView();
   t.deepEqual(linkStates(seen), { 'n1-n2': 'up', 'n1-n3': 'up', 'n2-n3': 'hurt' });
   t.deepEqual(inForce(seen), ['n1 paused', 'n2 > n3 100 KB/s', 'n2: clock +1000 ms']);
   cluster.linkFaults = [];
   cluster.states.set('n1', 'up');
-  cluster.insides.clear();
+  cluster.nodeFaults.clear();
   t.deepEqual(inForce(await console.freshView()), []);
 });
 
@@ -65,7 +65,7 @@ test('healing removes all faults, including those injected outside the console',
   await console.control({ do: 'partition', apart: ['n1'] });
   await console.control({ do: 'pause', node: 'n2' });
   cluster.injectFault('n2', 'n3', '+20 ms');
-  cluster.insides.set('n3', 'disk stands still');
+  cluster.nodeFaults.set('n3', 'disk stands still');
   t.deepEqual(inForce(await console.freshView()), [
     'n1 | n2 n3',
     'n2 > n3 +20 ms',

@@ -18,7 +18,7 @@ class DeadEnd extends Writable {
 
 test('a browser tab that stops reading its event stream is disconnected', async (t) => {
   const cluster = new ScriptedCluster();
-  cluster.insides.set('n1', 'x'.repeat(3_000_000));
+  cluster.nodeFaults.set('n1', 'x'.repeat(3_000_000));
   const console = new Console(depsFor(cluster));
   t.teardown(() => console.close());
   const response = new DeadEnd();

@@ -29,7 +29,7 @@ export class ScriptedCluster implements ConsoleCluster {
   policyNow: Policy = 'PC/EC';
   readonly links: LinkFaults | undefined;
   linkFaults: LinkFault[] = [];
-  readonly insides = new Map<string, string>();
+  readonly nodeFaults = new Map<string, string>();
 
   constructor(options: { readonly canCut: boolean } = { canCut: true }) {
     this.links = options.canCut ? this.#scriptedLinks() : undefined;
@@ -37,12 +37,12 @@ export class ScriptedCluster implements ConsoleCluster {
 
   /** Injects a one-way link fault directly, bypassing the console. */
   injectFault(from: string, to: string, text: string): void {
-    this.mend(from, to);
+    this.healLink(from, to);
     const slowMs = Number(/^\+(\d+) ms$/.exec(text)?.[1] ?? 0);
     this.linkFaults.push({ from, to, text, isCut: text === 'cut', slowMs });
   }
 
-  mend(from: string, to: string): void {
+  healLink(from: string, to: string): void {
     this.linkFaults = this.linkFaults.filter((fault) => fault.from !== from || fault.to !== to);
   }
 
@@ -53,7 +53,7 @@ export class ScriptedCluster implements ConsoleCluster {
         [a, b],
         [b, a],
       ] as const)
-        if (text === undefined) this.mend(from, to);
+        if (text === undefined) this.healLink(from, to);
         else this.injectFault(from, to, text);
     };
     return {
@@ -82,7 +82,7 @@ export class ScriptedCluster implements ConsoleCluster {
   async heal(): Promise<void> {
     this.asked.push('heal');
     this.linkFaults = [];
-    this.insides.clear();
+    this.nodeFaults.clear();
     for (const id of NODES) this.states.set(id, 'up');
   }
 
@@ -94,7 +94,7 @@ export class ScriptedCluster implements ConsoleCluster {
         state: this.states.get(id)!,
         peers: NODES.filter((peer) => peer !== id).map((peer) => ({ id: peer, reachable: true, roundTripMs: 1 })),
       })),
-    inside: async (id: string): Promise<string | undefined> => this.insides.get(id),
+    inside: async (id: string): Promise<string | undefined> => this.nodeFaults.get(id),
   };
 
   readonly processes = {
@@ -162,6 +162,6 @@ export function depsFor(cluster: ScriptedCluster): ConsoleDeps {
     judge: () => ({ verdict: 'valid', checked: 0 }),
     clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() },
     random: () => 0.5,
-    policyNote: { write: async () => undefined, clear: async () => undefined },
+    savedPolicy: { write: async () => undefined, clear: async () => undefined },
   };
 }

@@ -19,7 +19,7 @@ function started(t: ExecutionContext) {
   const console = new Console({
     ...depsFor(cluster),
     clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() + skippedMs },
-    policyNote: {
+    savedPolicy: {
       write: async (policy) => void noted.push(policy),
       clear: async () => void noted.push(undefined),
     },

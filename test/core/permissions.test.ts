@@ -57,12 +57,12 @@ test('a scan returns exactly the readable keys, in order, for any permissions an
 
 test('the user list round-trips, and malformed input is rejected', (t) => {
   const ada = { name: 'ada', ...NONE, read: ['shop/'], token: 'a'.repeat(64) };
-  for (const stand of [
+  for (const snapshot of [
     INITIAL_USER_SNAPSHOT,
     { epoch: 3, users: new Map([['ada', ada]]) },
     { epoch: 4, users: new Map() },
   ])
-    t.deepEqual(parseUserSnapshot(formatUserSnapshot(stand)), stand);
+    t.deepEqual(parseUserSnapshot(formatUserSnapshot(snapshot)), snapshot);
   const broken = [[null], [{ name: 'ada' }], [{ ...ada, token: 'short' }], {}, undefined, 'ada'];
   for (const users of broken) t.is(parseUserSnapshot(JSON.stringify({ epoch: 1, users })), undefined);
   for (const text of ['', 'null', '[]', '{}', '{"epoch":-1,"users":null}', '{"users":null}'])

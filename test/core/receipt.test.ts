@@ -3,9 +3,9 @@ import { LEVELS } from '../../src/core/level.js';
 import { GUARANTEES, OPERATION_KINDS, ReceiptShapes, type ReceiptFacts } from '../../src/core/receipt.js';
 import { fc } from '../property-testing.js';
 
-const homes = Array.from({ length: 9 }, (_, index) => `n${index + 1}`);
-const mask = fc.integer({ min: 0, max: 2 ** homes.length - 1 });
-const copies = fc.integer({ min: 0, max: homes.length });
+const replicas = Array.from({ length: 9 }, (_, index) => `n${index + 1}`);
+const mask = fc.integer({ min: 0, max: 2 ** replicas.length - 1 });
+const copies = fc.integer({ min: 0, max: replicas.length });
 
 const anyFacts: fc.Arbitrary<ReceiptFacts> = fc.record({
   operation: fc.constantFrom(...OPERATION_KINDS),
@@ -24,7 +24,7 @@ const anyFacts: fc.Arbitrary<ReceiptFacts> = fc.record({
   decided: fc.boolean(),
 });
 
-const namesOf = (bits: number): string[] => homes.filter((_, index) => (bits & (2 ** index)) !== 0);
+const namesOf = (bits: number): string[] => replicas.filter((_, index) => (bits & (2 ** index)) !== 0);
 
 function expected(facts: ReceiptFacts): object {
   const { answered, unreachable, decided, ...told } = facts;
@@ -43,7 +43,7 @@ test('the receipt cache returns fields that match its inputs, whatever it alread
   const shapes = new ReceiptShapes('PA/EC', 'n1');
   fc.assert(
     fc.property(anyFacts, (facts) => {
-      t.deepEqual({ ...shapes.of(homes, facts) }, expected(facts));
+      t.deepEqual({ ...shapes.of(replicas, facts) }, expected(facts));
     }),
     { numRuns: 2_000 },
   );
@@ -55,8 +55,8 @@ test('inputs that differ in one field never share a receipt cache entry', (t) =>
     fc.property(anyFacts, anyFacts, (facts, other) => {
       for (const field of Object.keys(facts) as (keyof ReceiptFacts)[]) {
         const changed = { ...facts, [field]: other[field] };
-        t.deepEqual({ ...shapes.of(homes, facts) }, expected(facts));
-        t.deepEqual({ ...shapes.of(homes, changed) }, expected(changed), field);
+        t.deepEqual({ ...shapes.of(replicas, facts) }, expected(facts));
+        t.deepEqual({ ...shapes.of(replicas, changed) }, expected(changed), field);
       }
     }),
     { numRuns: 300 },
@@ -67,8 +67,8 @@ test('equal inputs share one frozen receipt cache entry', (t) => {
   const shapes = new ReceiptShapes('PC/EC', 'n2');
   fc.assert(
     fc.property(anyFacts, (facts) => {
-      t.is(shapes.of(homes, facts), shapes.of(homes, { ...facts }));
-      t.true(Object.isFrozen(shapes.of(homes, facts)));
+      t.is(shapes.of(replicas, facts), shapes.of(replicas, { ...facts }));
+      t.true(Object.isFrozen(shapes.of(replicas, facts)));
     }),
   );
 });
@@ -102,7 +102,7 @@ test('a request is not degraded if enough replicas reply after all', (t) => {
     rounds: 1,
     degraded: true,
   };
-  const three = homes.slice(0, 3);
+  const three = replicas.slice(0, 3);
   t.like(shapes.of(three, facts), { degraded: true, acks: 2, missing: ['n3'] });
   t.like(shapes.of(three, { ...facts, answered: 0b111 }), { degraded: false, acks: 3, missing: [] });
 });
@@ -133,7 +133,7 @@ test('after a switch to a latency-first (EL) policy, only writes that require co
     durableCopies: 2,
     rounds: 1,
   };
-  const claims = (): string[] => [facts, { ...facts, decided: true }].map((one) => shapes.of(homes, one).guarantee);
+  const claims = (): string[] => [facts, { ...facts, decided: true }].map((one) => shapes.of(replicas, one).guarantee);
   t.deepEqual(claims(), ['linearizable', 'linearizable']);
   shapes.use('PC/EL', true);
   t.deepEqual(claims(), ['quorum', 'linearizable']);

@@ -17,10 +17,10 @@ for (const { nodes, replicas, expected } of shapes) {
   test(`with ${nodes} nodes and replication factor ${replicas}, a key has ${expected} distinct replicas`, (t) => {
     const ring = new Ring({ nodes: names(nodes), replicas });
     for (const key of keys) {
-      const homes = ring.homeReplicas(key);
-      t.is(new Set(homes).size, expected);
-      t.is(homes.length, expected);
-      t.is(ring.primary(key), homes[0]!);
+      const replicas = ring.replicasOf(key);
+      t.is(new Set(replicas).size, expected);
+      t.is(replicas.length, expected);
+      t.is(ring.primary(key), replicas[0]!);
     }
   });
 }
@@ -29,10 +29,10 @@ test('after an accepted data loss, the quorum is the old majority or, if fewer r
   for (let nodes = 2; nodes <= 9; nodes += 1) {
     for (let lost = 1; lost < nodes; lost += 1) {
       const ring = new Ring({ nodes: names(nodes), replicas: nodes, lost: names(lost) });
-      const { homes, learners } = ring.arcOf('key');
-      const left = homes.filter((home) => ring.isMember(home));
+      const { replicas, learners } = ring.arcOf('key');
+      const left = replicas.filter((replica) => ring.isMember(replica));
       t.deepEqual([left.length, learners.toSorted()], [nodes - lost, names(lost)]);
-      t.is(majority(homes.length), Math.min(left.length, majority(nodes)), `${lost} of ${nodes}`);
+      t.is(majority(replicas.length), Math.min(left.length, majority(nodes)), `${lost} of ${nodes}`);
     }
   }
 });
@@ -41,15 +41,15 @@ test('the order in which nodes are listed does not matter', (t) => {
   fc.assert(
     fc.property(fc.shuffledSubarray(names(5), { minLength: 5 }), fc.string({ minLength: 1 }), (nodes, key) => {
       const [a, b] = [new Ring({ nodes, replicas: 3 }), new Ring({ nodes: names(5), replicas: 3 })];
-      t.deepEqual(a.homeReplicas(key), b.homeReplicas(key));
+      t.deepEqual(a.replicasOf(key), b.replicasOf(key));
     }),
   );
 });
 
 test('keys with the same replicas share one array', (t) => {
   const ring = new Ring({ nodes: names(5), replicas: 3 });
-  const lists = new Set(keys.map((key) => ring.homeReplicas(key)));
-  t.is(lists.size, new Set([...lists].map((homes) => homes.join(' '))).size);
+  const lists = new Set(keys.map((key) => ring.replicasOf(key)));
+  t.is(lists.size, new Set([...lists].map((replicas) => replicas.join(' '))).size);
 });
 
 test('every node is the primary for between a third of and three times the mean number of keys', (t) => {
@@ -78,10 +78,10 @@ for (const count of [3, 4, 5, 8]) {
     const added = `n${count + 1}`;
     let taken = 0;
     for (const key of keys) {
-      const homes = after.homeReplicas(key);
-      const others = homes.filter((node) => node !== added);
-      t.deepEqual(others, before.homeReplicas(key).slice(0, others.length), key);
-      if (homes.includes(added)) taken += 1;
+      const replicas = after.replicasOf(key);
+      const others = replicas.filter((node) => node !== added);
+      t.deepEqual(others, before.replicasOf(key).slice(0, others.length), key);
+      if (replicas.includes(added)) taken += 1;
     }
     const fair = (3 / (count + 1)) * keys.length;
     t.true(taken > 0 && taken < fair * 2, `${taken} of ${keys.length}`);
@@ -90,7 +90,7 @@ for (const count of [3, 4, 5, 8]) {
 
 test('a node listed twice counts once', (t) => {
   const ring = new Ring({ nodes: ['n1', 'n1', 'n2'], replicas: 3 });
-  t.deepEqual([...ring.homeReplicas('k')].sort(), ['n1', 'n2']);
+  t.deepEqual([...ring.replicasOf('k')].sort(), ['n1', 'n2']);
 });
 
 test("outgoing replicas vote during a rebalance's bulk copy but not during its final catch-up", (t) => {
@@ -104,17 +104,17 @@ test("outgoing replicas vote during a rebalance's bulk copy but not during its f
     new Ring(to),
   ];
   for (const key of keys) {
-    const [old, next] = [before.homeReplicas(key), after.homeReplicas(key)];
-    t.deepEqual(copying.homeReplicas(key), old);
+    const [old, next] = [before.replicasOf(key), after.replicasOf(key)];
+    t.deepEqual(copying.replicasOf(key), old);
     t.deepEqual(
-      settling.homeReplicas(key).filter((home) => settling.isMember(home)),
-      old.filter((home) => next.includes(home)),
+      settling.replicasOf(key).filter((replica) => settling.isMember(replica)),
+      old.filter((replica) => next.includes(replica)),
     );
-    t.is(settling.homeReplicas(key).length, 3, 'majorities stay as they were');
+    t.is(settling.replicasOf(key).length, 3, 'majorities stay as they were');
     t.is(isLeaving(settling.arcOf(key), 'n1'), old.includes('n1'));
     t.deepEqual(
       settling.arcOf(key).learners,
-      next.filter((home) => !old.includes(home)),
+      next.filter((replica) => !old.includes(replica)),
     );
   }
 });
@@ -127,13 +127,13 @@ test("the nodes' shares of the key space sum to the replication factor", (t) => 
 
 test('a moved key is detected even if other keys keep its old replica set', (t) => {
   const ring = new Ring({ nodes: names(4), replicas: 3 });
-  const before = new Map(keys.map((key) => [key, ring.homeReplicas(key)]));
+  const before = new Map(keys.map((key) => [key, ring.replicasOf(key)]));
   ring.setMembership({ nodes: names(5), replicas: 3 });
   const moved = keys.filter((key) => !ring.isAt(key, before.get(key)!));
-  const lists = new Set(ring.homeSets);
+  const lists = new Set(ring.replicaSets);
   t.true(
     moved.some((key) => lists.has(before.get(key)!)),
     'some other key still has these home replicas',
   );
-  for (const key of keys) t.is(moved.includes(key), ring.homeReplicas(key).join() !== before.get(key)!.join());
+  for (const key of keys) t.is(moved.includes(key), ring.replicasOf(key).join() !== before.get(key)!.join());
 });

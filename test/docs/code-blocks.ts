@@ -8,7 +8,7 @@ export const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));
 
 export interface CodeBlock {
   /** The page and first line of the block, such as `docs/sdk.md:3`. */
-  readonly place: string;
+  readonly location: string;
   /** The code fence's language, such as `ts` or `sh`. Empty for a terminal transcript. */
   readonly language: string;
   readonly text: string;
@@ -33,13 +33,13 @@ export function codeBlocks(): CodeBlock[] {
   return pages().flatMap(({ name, content }) =>
     [...content.matchAll(BLOCK)].map(({ index, 1: language = '', 2: text = '' }) => {
       const line = content.slice(0, index).split('\n').length;
-      return { place: `${name}:${line}`, language, text };
+      return { location: `${name}:${line}`, language, text };
     }),
   );
 }
 
 export interface ShellCommand {
-  readonly place: string;
+  readonly location: string;
   /** The unquoted arguments that follow `npx fulcrum` or `npm`. */
   readonly words: readonly string[];
 }
@@ -47,31 +47,31 @@ export interface ShellCommand {
 /** Returns each distinct documented invocation of `program`, from `sh` blocks, `$` prompts and inline code. */
 export function shellCommands(program: 'npx fulcrum' | 'npm'): ShellCommand[] {
   const found = new Map<string, ShellCommand>();
-  for (const { place, text } of [...codeBlocks().flatMap(typedLines), ...pages().flatMap(quotedLines)]) {
+  for (const { location, text } of [...codeBlocks().flatMap(typedLines), ...pages().flatMap(quotedLines)]) {
     for (const command of commandsOf(text)) {
       if (!command.startsWith(`${program} `) || command.includes('…') || found.has(command)) continue;
-      found.set(command, { place, words: wordsOf(command.slice(program.length)) });
+      found.set(command, { location, words: wordsOf(command.slice(program.length)) });
     }
   }
   return [...found.values()];
 }
 
 interface Line {
-  readonly place: string;
+  readonly location: string;
   readonly text: string;
 }
 
-function typedLines({ place, language, text }: CodeBlock): Line[] {
+function typedLines({ location, language, text }: CodeBlock): Line[] {
   const isScript = language === 'sh' || language === 'bash';
   if (!isScript && language !== '') return [];
   const lines = text.split('\n').filter((line) => isScript || line.startsWith('$ '));
   // A bare `fulcrum` is checked like `npx fulcrum`.
-  return lines.map((line) => ({ place, text: line.replace(/^(\$ )?(?=fulcrum )/, 'npx ').replace(/^\$ /, '') }));
+  return lines.map((line) => ({ location, text: line.replace(/^(\$ )?(?=fulcrum )/, 'npx ').replace(/^\$ /, '') }));
 }
 
 function quotedLines({ name, content }: Page): Line[] {
   const quoted = content.replaceAll(BLOCK, '').matchAll(/`([^`\n]+)`/g);
-  return [...quoted].map(([, text = '']) => ({ place: name, text: text.replaceAll('\\|', '|') }));
+  return [...quoted].map(([, text = '']) => ({ location: name, text: text.replaceAll('\\|', '|') }));
 }
 
 const QUOTED_OR_PLAIN = /"([^"]*)"|'([^']*)'|([^\s"']+)/g;

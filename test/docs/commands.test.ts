@@ -28,7 +28,8 @@ async function parse(words: readonly string[]): Promise<void> {
 
 test('documented fulcrum commands and options exist', async (t) => {
   t.true(fulcrum.length > 15);
-  for (const { place, words } of fulcrum) await t.notThrowsAsync(parse(words), `${place}: fulcrum ${words.join(' ')}`);
+  for (const { location, words } of fulcrum)
+    await t.notThrowsAsync(parse(words), `${location}: fulcrum ${words.join(' ')}`);
   await t.throwsAsync(parse(['get', 'greeting', '--levle', 'ONE']), { message: /unknown option/ });
 });
 
@@ -57,8 +58,8 @@ test('documented npm scripts, examples and options exist', async (t) => {
   t.true(npm.length > 10);
   /** All documented options of each script, collected so that the script is started only once. */
   const givenTo = new Map<string, { readonly options: string[]; readonly lines: string[] }>();
-  for (const { place, words } of npm) {
-    const line = `${place}: npm ${words.join(' ')}`;
+  for (const { location, words } of npm) {
+    const line = `${location}: npm ${words.join(' ')}`;
     const [name = '', ...given] = words[0] === 'run' ? words.slice(1) : words;
     if (NPM_BUILTINS.includes(name)) continue;
     const script = scripts[name];

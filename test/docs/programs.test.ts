@@ -80,7 +80,7 @@ test.serial('every code sample runs and exits successfully', async (t) => {
     const { addresses } = program.text.includes('tls:') ? secured : plain;
     await writeFile(program.file, program.plain.replaceAll('127.0.0.1:7401', addresses[0]!));
     const { code, said } = await run(program, project.folder);
-    t.is(code, 0, `${program.place}\n${said}`);
+    t.is(code, 0, `${program.location}\n${said}`);
   }
 });
 
@@ -97,7 +97,7 @@ test.serial('the documented commands that read and write keys succeed', async (t
 
 test('syntax and type errors in a sample are reported with their page and line', async (t) => {
   const text = "import { connect } from 'fulcrum-kv';\nawait using db = await connect();\nawait db.put(1, 2);\n";
-  const wrong = await projectOf([{ place: 'page.md:7', language: 'ts', text }]);
+  const wrong = await projectOf([{ location: 'page.md:7', language: 'ts', text }]);
   t.teardown(() => wrong.remove());
   t.regex(syntaxErrors(wrong).join(), /^page\.md:7 \+ 2: /);
   t.regex((await typeErrors(wrong)).join(), /^page\.md:7 \+ 3: .*'number' is not assignable/);

@@ -28,7 +28,7 @@ const STRICT = {
 const PACKAGES = ['ava', '@types', '@opentelemetry', 'zod'];
 
 export interface Program {
-  readonly place: string;
+  readonly location: string;
   /** The code sample exactly as it appears in the documentation. It is saved at the path `source`. */
   readonly text: string;
   readonly source: string;
@@ -50,9 +50,9 @@ export async function projectOf(blocks: readonly CodeBlock[]): Promise<Project> 
   await symlink(CHECKOUT, join(folder, 'node_modules', 'fulcrum-kv'));
   for (const name of PACKAGES) await symlink(join(CHECKOUT, 'node_modules', name), join(folder, 'node_modules', name));
   const shown = blocks.filter(({ language }) => language === 'ts' || language === 'js');
-  const programs = shown.map(({ place, language, text }): Program => {
-    const path = join(folder, place.replaceAll(/\W+/g, '-'));
-    return { place, text, source: `${path}.${language}`, plain: withoutTypes(text), file: `${path}.test.mjs` };
+  const programs = shown.map(({ location, language, text }): Program => {
+    const path = join(folder, location.replaceAll(/\W+/g, '-'));
+    return { location, text, source: `${path}.${language}`, plain: withoutTypes(text), file: `${path}.test.mjs` };
   });
   for (const { source, text } of programs) await writeFile(source, text);
   return { folder, programs, remove: () => rm(folder, { recursive: true, force: true }) };
@@ -75,7 +75,7 @@ export async function typeErrors({ folder, programs }: Project): Promise<string[
   const found = [...stdout.matchAll(/^(?:(.+)\((\d+),\d+\): )?error (.*)$/gm)].map(
     ([, file = '', line = '', message]) => {
       const program = programs.find(({ source }) => source === join(folder, file));
-      return `${program?.place ?? file} + ${line}: ${message}`;
+      return `${program?.location ?? file} + ${line}: ${message}`;
     },
   );
   return status === 0 || found.length > 0 ? found : [`the compiler failed: ${stdout}`];
@@ -83,13 +83,13 @@ export async function typeErrors({ folder, programs }: Project): Promise<string[
 
 /** Returns the syntax errors that the oldest supported Node release would report. */
 export function syntaxErrors({ programs }: Project): string[] {
-  return programs.flatMap(({ place, plain }) => {
+  return programs.flatMap(({ location, plain }) => {
     try {
       parse(plain, SYNTAX);
       return [];
     } catch (error) {
       if (!(error instanceof SyntaxError) || !('loc' in error)) throw error;
-      return [`${place} + ${(error.loc as Position).line}: ${error.message}`];
+      return [`${location} + ${(error.loc as Position).line}: ${error.message}`];
     }
   });
 }

@@ -23,13 +23,13 @@ class Shared<Options extends StartClusterOptions, Cluster extends LocalCluster> 
 
   constructor(
     private readonly start: (options: Options) => Promise<Cluster>,
-    private readonly mend: (cluster: Cluster) => Promise<void>,
+    private readonly heal: (cluster: Cluster) => Promise<void>,
   ) {}
 
   /** Returns a cluster with these options. Faults left by the previous test are healed here, on reuse. */
   async like(options: Options, owner = ''): Promise<Cluster> {
     const shape = JSON.stringify({ ...USUAL, ...options, owner });
-    if (this.#current?.shape === shape) await this.mend(this.#current.cluster);
+    if (this.#current?.shape === shape) await this.heal(this.#current.cluster);
     else {
       await this.stop();
       this.#current = { shape, cluster: await this.start(options) };
@@ -45,12 +45,12 @@ class Shared<Options extends StartClusterOptions, Cluster extends LocalCluster> 
 }
 
 const plain = new Shared<StartClusterOptions, LocalCluster>(startCluster, runAll);
-const hurt = new Shared<StartChaosClusterOptions, ChaosCluster>(startChaosCluster, async (cluster) => {
+const chaosClusters = new Shared<StartChaosClusterOptions, ChaosCluster>(startChaosCluster, async (cluster) => {
   await cluster.heal();
   await runAll(cluster);
 });
 
-test.after.always('the shared clusters are stopped', () => Promise.all([plain.stop(), hurt.stop()]));
+test.after.always('the shared clusters are stopped', () => Promise.all([plain.stop(), chaosClusters.stop()]));
 
 /**
  * Returns a shared cluster with all nodes running and connected. If `owner` is set, only tests with the same owner have
@@ -62,7 +62,7 @@ export function sharedCluster(options: StartClusterOptions = {}, owner?: string)
 
 /** Like {@link sharedCluster}, with support for network faults. */
 export function sharedChaosCluster(options: StartChaosClusterOptions = {}): Promise<ChaosCluster> {
-  return hurt.like(options);
+  return chaosClusters.like(options);
 }
 
 /** A client of a shared cluster; closed when the test is over. */

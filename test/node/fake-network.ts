@@ -15,8 +15,8 @@ export type AnyFrame = RequestFrame | ReplyFrame | Heartbeat;
 /** Whether the frame replicates a write, either as a full state or as an operation. */
 export function isAccept(
   frame: AnyFrame,
-): frame is Extract<RequestFrame, { kind: 'accept' | 'create' | 'follow' | 'write' }> {
-  return frame.kind === 'accept' || frame.kind === 'create' || frame.kind === 'follow' || frame.kind === 'write';
+): frame is Extract<RequestFrame, { kind: 'accept' | 'create' | 'ownerWrite' | 'write' }> {
+  return frame.kind === 'accept' || frame.kind === 'create' || frame.kind === 'ownerWrite' || frame.kind === 'write';
 }
 
 export interface Sent {
@@ -96,13 +96,13 @@ export class FakeNetwork {
   send(from: string, to: string, frame: RequestFrame | Heartbeat): void {
     const opening = this.#links.get(`${from} ${to}`);
     if (opening === undefined) return;
-    const [asker, asked] = [this.#members.get(from)!, this.#members.get(to)!];
-    const position = asker.receiver!.position();
+    const [requester, asked] = [this.#members.get(from)!, this.#members.get(to)!];
+    const position = requester.receiver!.position();
     this.#deliver({ from, to, frame }, opening, `${from} ${to}`, () => {
-      asked.receiver!.asked(asker.process, position, frame, (reply) => {
+      asked.receiver!.asked(requester.process, position, frame, (reply) => {
         const answered = asked.receiver!.position();
         this.#deliver({ from: to, to: from, frame: reply }, opening, `${from} ${to}`, () => {
-          asker.receiver!.answered(asked.process, answered, reply);
+          requester.receiver!.answered(asked.process, answered, reply);
         });
       });
     });
@@ -144,7 +144,7 @@ export class FakeTransport implements PeerTransport {
     return this.version;
   }
 
-  know(): void {
+  setPeers(): void {
     // The fake network routes by node ID and needs no addresses.
   }
 

@@ -20,7 +20,7 @@ export class FakeStore implements LoggedStore {
   readonly records = new Map<string, ReplicaRecord>();
   /** The batches that were written and read, in order. */
   readonly writes: StoreBatch[] = [];
-  readonly shelf = new InMemoryMetadata();
+  readonly storedMetadata = new InMemoryMetadata();
   readonly reads: (readonly string[])[] = [];
   readonly expiries: Expiry[] = [];
   /** Number of records and index entries that scans and listings have returned. */
@@ -34,7 +34,7 @@ export class FakeStore implements LoggedStore {
   /** If set, listing expiries fails. */
   expiryFailure: Error | null = null;
   /** If set, reading metadata entries fails. */
-  noteFailure: Error | null = null;
+  metadataFailure: Error | null = null;
   #held: (() => void)[] = [];
 
   constructor(private readonly timeline: Timeline) {}
@@ -54,7 +54,7 @@ export class FakeStore implements LoggedStore {
     this.#later(this.holdWrites, () => {
       const framed = batch.frames?.flatMap(({ changes }) => changes) ?? [];
       if (this.failure === null) for (const change of [...framed, ...batch.records]) this.#put(change);
-      if (this.failure === null) this.shelf.change(batch.notes);
+      if (this.failure === null) this.storedMetadata.change(batch.metadata);
       if (this.failure === null) this.position += 1;
       done(this.failure);
     });
@@ -72,7 +72,7 @@ export class FakeStore implements LoggedStore {
     });
   }
 
-  notes(
+  metadata(
     space: MetadataSpace,
     prefix: string,
     after: string,
@@ -80,8 +80,8 @@ export class FakeStore implements LoggedStore {
     done: Done<readonly MetadataEntry[]>,
   ): void {
     this.#later(false, () => {
-      const failure = this.failure ?? this.noteFailure;
-      done(failure, failure === null ? this.#counted(this.shelf.list(space, prefix, after, limit)) : []);
+      const failure = this.failure ?? this.metadataFailure;
+      done(failure, failure === null ? this.#counted(this.storedMetadata.list(space, prefix, after, limit)) : []);
     });
   }
 

@@ -6,7 +6,7 @@ import type { Access } from '../../src/ports/access.js';
 import type { PipeEvents } from '../../src/ports/pipe.js';
 import { FakeKv, HELLO } from '../adapters/transport-harness.js';
 import { FakeClock } from '../client/fake-clock.js';
-import { hash, keeper, known } from './users/user-registry-fixture.js';
+import { hash, createRegistry, known } from './users/user-registry-fixture.js';
 
 const ADA = { name: 'ada', read: [''], write: [''], admin: [], token: hash('ada:secret') };
 const GET = { kind: 'get', key: 'k', level: 'ONE', allowStale: false, timeoutMs: 100 } as const;
@@ -22,7 +22,7 @@ class Told implements PipeEvents {
   closed = (reason: Error & { readonly code?: string }): unknown => this.all.push(['closed', reason.code]);
 }
 
-function pipes(users: Access = keeper()) {
+function pipes(users: Access = createRegistry()) {
   const clock = new FakeClock();
   const all = new InProcessTransport({
     kv: new FakeKv(),
@@ -55,7 +55,7 @@ test('an in-process client receives a Hello, then one batch of replies per event
 });
 
 test('an in-process stream requires a valid user and closes when that user is removed', async (t) => {
-  const users = keeper({ known: known(ADA) });
+  const users = createRegistry({ known: known(ADA) });
   const who: { name: string; grants: Grants | undefined } = { name: 'ada', grants: ADA };
   const identify: Access['identify'] = (shown) => (shown.token === 'ada:secret' ? who : users.identify(shown));
   const { clock, all, told } = pipes({ identify, refusal: (...asked) => users.refusal(...asked) });

@@ -4,7 +4,7 @@ import type { Form, Operation } from '../../src/core/register/operation.js';
 import { defaultLevel, formOf, type Policy } from '../../src/core/policy.js';
 import type { GetRequest, MutateReply, MutateRequest, Reply, Request, ValueReply } from '../../src/core/request.js';
 import { Ring } from '../../src/core/ring.js';
-import { noteCodec } from '../../src/adapters/disk/metadata-codec.js';
+import { metadataCodec } from '../../src/adapters/disk/metadata-codec.js';
 import { recordCodec } from '../../src/adapters/disk/record-codec.js';
 import { replicationCodec } from '../../src/adapters/wire/replication-codec.js';
 import { decodeMetadata } from '../../src/node/replica/persistent-metadata.js';
@@ -83,17 +83,17 @@ export class TestCluster {
     return this.members.get(id)!;
   }
 
-  homes(key: string): readonly string[] {
-    return this.#ring.homeReplicas(key);
+  replicasOf(key: string): readonly string[] {
+    return this.#ring.replicasOf(key);
   }
 
   /** Returns an unused key whose replica list starts with these nodes. */
-  key(...homes: string[]): string {
+  key(...replicas: string[]): string {
     for (;;) {
       this.#keys += 1;
       const key = `key-${this.#keys}`;
-      const own = this.homes(key);
-      if (homes.every((home, index) => own[index] === home)) return key;
+      const own = this.replicasOf(key);
+      if (replicas.every((replica, index) => own[index] === replica)) return key;
     }
   }
 
@@ -127,7 +127,7 @@ export class TestCluster {
 
   /** Creates an operation as a client would for the node's policy. */
   #formOf(id: string, { level, expect }: Partial<MutateRequest> & PutOptions): Form {
-    const { policy } = this.of(id).node.stand;
+    const { policy } = this.of(id).node.policyState;
     return expect == null ? formOf(policy, level ?? defaultLevel(policy)) : 'consensus';
   }
 
@@ -168,7 +168,7 @@ export class TestCluster {
 
   /** The kinds of request frames that were sent since the log was last emptied. */
   requestKinds(): string[] {
-    const kinds = new Set(['prepare', 'accept', 'create', 'follow', 'write', 'read', 'compare', 'forward']);
+    const kinds = new Set(['prepare', 'accept', 'create', 'ownerWrite', 'write', 'read', 'compare', 'forward']);
     const frames = this.network.traffic.map(({ frame }) => frame).filter(({ kind }) => kinds.has(kind));
     return [...new Set(frames)].map(({ kind }) => kind);
   }
@@ -200,18 +200,18 @@ export class TestCluster {
       transport,
       log: silentLog,
       random: { unit, hex64: () => `${id}${(drawn += 1)}`.replace('n', '').padStart(16, '0') },
-      noteCodec,
-      followCodec: replicationCodec,
+      metadataCodec,
+      ownerWriteCodec: replicationCodec,
       recordCodec,
       memory: {
         ...decodeMetadata([], cluster.policy),
-        seats: initialConfigOf({ ...cluster, zones, addresses: addressesOf(cluster.nodes) }),
+        membershipConfig: initialConfigOf({ ...cluster, zones, addresses: addressesOf(cluster.nodes) }),
       },
-      isWhole: true,
+      isWalIntact: true,
       forwardsWrites,
       onRemoved: () => undefined,
       onFatal: (error) => fatal.push(error),
-      onDoubt: (doubt) => fatal.push(new Error(doubt)),
+      onDataLoss: (lossEvidence) => fatal.push(new Error(lossEvidence)),
       counterfactualShare,
       transferLimits,
       cacheBytesMax,

@@ -79,7 +79,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     text: `
       clock n2 +60s
       clock n3 +60s
-      cut accept:n3>n1 follow:n3>n1
+      cut accept:n3>n1 ownerWrite:n3>n1
       z: put x 0 in session via n3          => ok linearizable # the ballot is a minute ahead; n1 misses the write
       clock n2 -60s
       clock n3 -60s

@@ -14,7 +14,7 @@ import { Violation } from './checkers/violation.js';
 
 export interface RecoveryCheck {
   readonly keys: readonly string[];
-  readonly homesOf: (key: string) => readonly string[];
+  readonly replicasOf: (key: string) => readonly string[];
   /** The index of the node to crash, modulo the cluster size. */
   readonly victim: number;
   /** The highest ballot timestamp in this run. */
@@ -45,8 +45,8 @@ export function checkFastClockRecovery(cluster: SimCluster, survival: RecoveryCh
   cluster.run(scheduler.nowMs + LINKS_UP_MS, () => cluster.allReachEachOther());
 }
 
-function writeAndRead(cluster: SimCluster, { homesOf, ask }: RecoveryCheck, key: string): void {
-  const [writer, reader] = homesOf(key)
+function writeAndRead(cluster: SimCluster, { replicasOf, ask }: RecoveryCheck, key: string): void {
+  const [writer, reader] = replicasOf(key)
     .map((name) => cluster.node(name))
     .filter(({ running }) => running);
   const id = writer!.mint(key)!;

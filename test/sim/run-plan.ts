@@ -49,9 +49,9 @@ const LINKS_UP_MS = 3_000;
 const REBALANCE_MS = 60_000;
 const CLIENTS_MS = 30_000;
 /** A wait long enough for delayed duplicate requests to arrive and for nodes to exchange heartbeats. */
-const SETTLE_LEAST_MS = 400;
+const SETTLE_MIN_MS = 400;
 /** A wait long enough for every pending request and every unresponsive connection to time out. */
-const SETTLE_MOST_MS = 9_000;
+const SETTLE_MAX_MS = 9_000;
 /** A wait long enough for any in-flight message or slow disk write to complete. */
 const LAST_REPAIRS_MS = 2_000;
 /** Long enough for hinted handoff to time out on lost replies and retry. */
@@ -84,28 +84,28 @@ class PlanRun {
   memberSteps = 0;
   /** The policy in effect at the end of the run. */
   #policy: Policy;
-  readonly #say: (line: string) => void;
+  readonly #trace: (line: string) => void;
 
   constructor(plan: Plan, trace: boolean) {
     this.#plan = plan;
     this.#policy = plan.policy;
-    this.#say = trace
+    this.#trace = trace
       ? (line) => {
           this.transcript.push(`${this.#cluster.scheduler.nowMs.toFixed(2).padStart(9)}  ${line}`);
         }
       : () => undefined;
-    this.#cluster = new SimCluster(plan, trace ? traced(this.#watch, this.#say) : this.#watch);
-    this.#ring = new Ring({ nodes: plan.keepers ?? plan.nodes, replicas: plan.replicas });
+    this.#cluster = new SimCluster(plan, trace ? traced(this.#watch, this.#trace) : this.#watch);
+    this.#ring = new Ring({ nodes: plan.initialMembers ?? plan.nodes, replicas: plan.replicas });
     this.#watch.use((node) => this.#cluster.node(node).disk, {
       nodes: plan.nodes,
       keys: plan.keys,
       // With membership changes, any node may have been a replica of the key at the time of a reply.
-      of: (key) => (plan.keepers === undefined ? this.#ring.homeReplicas(key) : plan.nodes),
-      keeps: (node, key) => plan.keepers === undefined || this.#cluster.node(node).keeps(key),
+      of: (key) => (plan.initialMembers === undefined ? this.#ring.replicasOf(key) : plan.nodes),
+      keeps: (node, key) => plan.initialMembers === undefined || this.#cluster.node(node).keeps(key),
       reaches: (node, peer) => this.#cluster.node(node).reaches(peer),
     });
     this.#recorder = new Recorder(this.#cluster.scheduler);
-    this.#faults = new Faults(this.#cluster, plan.faults, this.#say);
+    this.#faults = new Faults(this.#cluster, plan.faults, this.#trace);
   }
 
   get operations(): number {
@@ -138,11 +138,11 @@ class PlanRun {
       ring: this.#ring,
       recorder: this.#recorder,
       ask: (node, request) => this.#ask(node, request),
-      say: this.#say,
+      trace: this.#trace,
     });
     this.#runClients();
     for (const scanner of this.#scanners) scanner.stop();
-    this.#say('heal');
+    this.#trace('heal');
     this.#faults.heal();
     this.#settle();
     checkClocksBounded(cluster.nodes);
@@ -186,7 +186,7 @@ class PlanRun {
         seen,
         acknowledged: this.#acknowledged,
         unanswered: this.#unanswered,
-        say: this.#say,
+        trace: this.#trace,
         onInvoke: () => {
           this.#faults.operationBegins();
         },
@@ -195,18 +195,18 @@ class PlanRun {
         },
       }).next();
     }
-    const before = cluster.seating.epoch;
+    const before = cluster.membershipView.epoch;
     cluster.run(cluster.scheduler.nowMs + CLIENTS_MS, () => working === 0);
-    this.memberSteps = cluster.seating.epoch - before;
+    this.memberSteps = cluster.membershipView.epoch - before;
   }
 
   /** Runs until every request is answered and all nodes consider each other reachable. */
   #settle(): void {
     const cluster = this.#cluster;
     const start = cluster.scheduler.nowMs;
-    cluster.run(start + SETTLE_LEAST_MS);
-    cluster.run(start + SETTLE_MOST_MS, () => this.#open() === undefined && cluster.allReachEachOther());
-    cluster.run(cluster.scheduler.nowMs + SETTLE_LEAST_MS);
+    cluster.run(start + SETTLE_MIN_MS);
+    cluster.run(start + SETTLE_MAX_MS, () => this.#open() === undefined && cluster.allReachEachOther());
+    cluster.run(cluster.scheduler.nowMs + SETTLE_MIN_MS);
     const name = this.#open();
     if (name !== undefined) throw new Violation('every request is answered', name);
   }
@@ -217,10 +217,10 @@ class PlanRun {
     const { scheduler } = cluster;
     cluster.runUntilRebalanced(scheduler.nowMs + REBALANCE_MS);
     if (!cluster.isAtRest) throw new Violation('rebalancing finishes', JSON.stringify(cluster.layout));
-    cluster.wishes.judge(cluster.layout);
+    cluster.membershipRequests.judge(cluster.layout);
     this.#ring.setMembership(cluster.layout);
-    cluster.run(scheduler.nowMs + SETTLE_MOST_MS, () => cluster.allReachEachOther());
-    cluster.run(scheduler.nowMs + SETTLE_LEAST_MS);
+    cluster.run(scheduler.nowMs + SETTLE_MAX_MS, () => cluster.allReachEachOther());
+    cluster.run(scheduler.nowMs + SETTLE_MIN_MS);
   }
 
   #open(): string | undefined {
@@ -243,10 +243,10 @@ class PlanRun {
   #checkClockRecovery(): void {
     const { keys, seed: victim } = this.#plan;
     const { highestBallotTime } = this.#watch;
-    const homesOf = (key: string): readonly string[] => this.#ring.homeReplicas(key);
+    const replicasOf = (key: string): readonly string[] => this.#ring.replicasOf(key);
     checkFastClockRecovery(this.#cluster, {
       keys,
-      homesOf,
+      replicasOf,
       victim,
       highestBallotTime,
       ask: (...what) => this.#ask(...what),
@@ -257,7 +257,7 @@ class PlanRun {
   /** Checks that hinted handoff delivers every hint. */
   #drainHints(): void {
     const { scheduler, nodes } = this.#cluster;
-    const kept = (): string[] => nodes.flatMap(({ disk }) => disk.notes('hint', 1).map(({ name }) => name));
+    const kept = (): string[] => nodes.flatMap(({ disk }) => disk.metadata('hint', 1).map(({ name }) => name));
     this.#cluster.run(scheduler.nowMs + HINTED_HANDOFF_MS, () => kept().length === 0);
     const left = kept();
     if (left.length > 0) throw new Violation('every hint is delivered', JSON.stringify(left));
@@ -266,7 +266,7 @@ class PlanRun {
   /** Checks that the replicas are identical after a successful read at ALL (invariant 8). */
   #converge(key: string): void {
     const cluster = this.#cluster;
-    const nodes = this.#ring.homeReplicas(key).map((name) => cluster.node(name));
+    const nodes = this.#ring.replicasOf(key).map((name) => cluster.node(name));
     const consistent = prefersConsistency(this.#policy);
     if (!consistent) this.#touchAll(key, nodes);
     this.#finalRead(key, nodes);
@@ -280,11 +280,11 @@ class PlanRun {
   }
 
   #checkPurge(key: string): void {
-    this.#say(`purge ${key}`);
+    this.#trace(`purge ${key}`);
     checkTombstonePurge(this.#cluster, {
       key,
       graceMs: this.#plan.graceMs,
-      homes: this.#ring.homeReplicas(key).map((name) => this.#cluster.node(name)),
+      replicas: this.#ring.replicasOf(key).map((name) => this.#cluster.node(name)),
       // Do not resend old writes after a disk loss: a write whose only copy was lost would legitimately apply again.
       acknowledged: this.#watch.hasLost ? [] : this.#acknowledged.filter((request) => request.key === key),
       ask: (node, request) => this.#ask(node, request),
@@ -298,7 +298,7 @@ class PlanRun {
       this.#recorder.invoke({ process, key, kind: 'get', final: true });
       const node = nodes[attempt % nodes.length]!;
       last = this.#ask(node, { kind: 'get', key, level: 'ALL', timeoutMs: FINAL_TIMEOUT_MS, allowStale: false });
-      this.#say(`final read of ${key} at ${node.name}: ${last === undefined ? 'no answer' : describeReply(last)}`);
+      this.#trace(`final read of ${key} at ${node.name}: ${last === undefined ? 'no answer' : describeReply(last)}`);
       if (last?.kind === 'value' && !last.receipt.degraded) {
         this.#recorder.ok({ process, key, kind: 'get' }, last);
         return;
@@ -327,7 +327,7 @@ class PlanRun {
         operation,
         name: null,
       });
-      this.#say(`final touch of ${key} at ${node.name}: ${reply === undefined ? 'no answer' : describeReply(reply)}`);
+      this.#trace(`final touch of ${key} at ${node.name}: ${reply === undefined ? 'no answer' : describeReply(reply)}`);
       if (
         reply?.kind === 'error' &&
         reply.error.code === 'CONDITION_FAILED' &&

@@ -4,7 +4,7 @@ import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
 import { FORMAT, MANIFEST_FILE, packManifest, unpackManifest, type ListedPart, type Manifest } from './manifest.js';
 import {
-  cutIntoParts,
+  splitIntoParts,
   isIntact,
   packPart,
   PART_BYTES,
@@ -30,7 +30,7 @@ export async function* backupOf(
 ): AsyncGenerator<BackupFile, void, undefined> {
   const begunAt = new Date().toISOString();
   const parts: ListedPart[] = [];
-  for await (const part of cutIntoParts(entries, partBytes)) {
+  for await (const part of splitIntoParts(entries, partBytes)) {
     const file = await packPart(part);
     const keys = part.filter(({ key }) => !isReserved(key)).length;
     parts.push({ file: file.name, bytes: file.bytes.length, keys, first: part[0]!.key, last: part.at(-1)!.key });
@@ -64,20 +64,20 @@ export async function readBackup(
   files: AsyncIterable<BackupFile>,
   take: (entries: readonly BackupEntry[]) => Promise<void>,
 ): Promise<ReadBackup> {
-  const whole = new Set<string>();
+  const intactFiles = new Set<string>();
   const damaged = new Set<string>();
   let manifest: Manifest | undefined;
   for await (const file of files) {
     if (file.name === MANIFEST_FILE) manifest = unpackManifest(file.bytes);
     else if (isIntact(file)) {
-      whole.add(file.name);
+      intactFiles.add(file.name);
       await take(await unpackPart(file));
     } else damaged.add(file.name);
   }
   if (manifest === undefined) throw new CodecError(`The backup is truncated: it ends without ${MANIFEST_FILE}`);
   const listed = new Set(manifest.parts.map(({ file }) => file));
-  const lacking = manifest.parts.filter(({ file }) => !whole.has(file));
-  const foreign = [...whole].filter((name) => !listed.has(name));
+  const lacking = manifest.parts.filter(({ file }) => !intactFiles.has(file));
+  const foreign = [...intactFiles].filter((name) => !listed.has(name));
   return {
     manifest,
     problems: [

@@ -31,7 +31,7 @@ const HASHES = 2 ** 32;
 const compress = promisify(gzip);
 const decompress = promisify(gunzip);
 
-export async function* cutIntoParts(
+export async function* splitIntoParts(
   entries: AsyncIterable<readonly BackupEntry[]>,
   partBytes: number,
 ): AsyncGenerator<readonly BackupEntry[]> {

@@ -13,7 +13,7 @@ import type { BackupEntry } from './part-files.js';
 interface Source {
   readonly calls: AdminCalls;
   /** How many keys to request from this node per call. The number shrinks if values are large or the link is slow. */
-  atOnce: number;
+  batchSize: number;
 }
 
 /** A connection and the status of the node that it reached. */
@@ -96,11 +96,11 @@ export class RecordReader {
     let problem: Error | undefined;
     for (const key of keys) {
       // Sorting sends neighbouring keys to the same node, which then reads them as one range.
-      const homes = this.#ring
-        .homeReplicas(key)
+      const replicas = this.#ring
+        .replicasOf(key)
         .filter((id) => this.#sources.has(id))
         .sort();
-      const source = this.#sources.get(homes[this.#replicaIndex % homes.length] ?? '');
+      const source = this.#sources.get(replicas[this.#replicaIndex % replicas.length] ?? '');
       if (source === undefined) problem = noReplicaReady(key);
       else if (!shares.get(source)?.push(key)) shares.set(source, [key]);
     }
@@ -112,15 +112,15 @@ export class RecordReader {
 
   async #fetch(source: Source, keys: readonly string[], found: Map<string, Uint8Array>): Promise<void> {
     for (let at = 0; at < keys.length;) {
-      const some = keys.slice(at, at + source.atOnce);
+      const some = keys.slice(at, at + source.batchSize);
       const startedMs = performance.now();
       const { records, clock, missing } = await source.calls.records(some, RECORDS_TIMEOUT_MS);
       if (records.length === 0) throw noReplicaReady(some[0]!);
       for (const [index, record] of records.entries()) found.set(some[index]!, record);
       for (const node of missing) this.onMissing?.(node);
       this.clock = Math.max(this.clock, clock);
-      const fitting = nextBatchSize(source.atOnce, performance.now() - startedMs, BATCH_KEYS);
-      source.atOnce = records.length < some.length ? records.length : Math.min(fitting, source.atOnce * 2);
+      const fitting = nextBatchSize(source.batchSize, performance.now() - startedMs, BATCH_KEYS);
+      source.batchSize = records.length < some.length ? records.length : Math.min(fitting, source.batchSize * 2);
       at += records.length;
     }
   }
@@ -146,7 +146,7 @@ export class RecordReader {
         .filter(({ report }) => report.ready)
         .map(({ calls, report: { node } }) => [
           node,
-          { calls, atOnce: this.#sources.get(node)?.atOnce ?? BATCH_KEYS.max },
+          { calls, batchSize: this.#sources.get(node)?.batchSize ?? BATCH_KEYS.max },
         ]),
     );
   }

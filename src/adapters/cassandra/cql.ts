@@ -57,14 +57,14 @@ const STATEMENTS_MAX = 512;
  * @param only - use only the listed hosts, not discovered ones
  * @param within - select the keyspace; pass false if it may not exist yet
  */
-export async function openCql(place: CassandraConnection, only: boolean, within = true): Promise<Cql> {
+export async function openCql(connection: CassandraConnection, only: boolean, within = true): Promise<Cql> {
   const driver = await loadDriver();
-  const addresses = await resolveHosts(place.hosts);
-  const client = new driver.Client(optionsOf(driver, place, addresses, { only, within }));
+  const addresses = await resolveHosts(connection.hosts);
+  const client = new driver.Client(optionsOf(driver, connection, addresses, { only, within }));
   try {
     await client.connect();
-    const session = new DriverSession(client, driver, place);
-    if (within && session.local?.replicas === 0) throw noLocalReplicas(place);
+    const session = new DriverSession(client, driver, connection);
+    if (within && session.local?.replicas === 0) throw noLocalReplicas(connection);
     return session;
   } catch (error) {
     await client.shutdown().catch(() => undefined);
@@ -109,11 +109,11 @@ async function resolveHosts(hosts: readonly string[]): Promise<HostPort[]> {
 /** Builds the driver options. Driver retries are disabled because the SDK retries with the same operation ID. */
 function optionsOf(
   { policies }: Driver,
-  place: CassandraConnection,
+  connection: CassandraConnection,
   addresses: readonly HostPort[],
   { only, within }: { readonly only: boolean; readonly within: boolean },
 ): DseClientOptions {
-  const { keyspace, datacenter, login, tls } = place;
+  const { keyspace, datacenter, login, tls } = connection;
   const allowed = addresses.map(({ host, port }) => `${host}:${port}`);
   const { RoundRobinPolicy, DCAwareRoundRobinPolicy, TokenAwarePolicy, AllowListPolicy } = policies.loadBalancing;
   // Only the policy gets the datacenter. With a wrong `localDataCenter` option, the driver leaves its connections open.

@@ -38,17 +38,17 @@ export class Keyspace {
 
   constructor(
     readonly cql: Cql,
-    readonly place: Pick<CassandraConnection, 'keyspace' | 'policy' | 'hosts'>,
+    readonly connection: Pick<CassandraConnection, 'keyspace' | 'policy' | 'hosts'>,
     buckets: number | undefined,
-    private readonly parts: KeyspaceDeps,
+    private readonly deps: KeyspaceDeps,
   ) {
-    const { clock, random } = parts;
-    const { policy } = place;
+    const { clock, random } = deps;
+    const { policy } = connection;
     this.time = new ServerClock(clock);
     this.#receipts = new Receipts(policy, cql);
     this.#order = new KeyIndex({ cql, clock, time: this.time, buckets });
     this.#rows = new KeyRows({
-      ...parts,
+      ...deps,
       cql,
       policy,
       time: this.time,
@@ -65,25 +65,25 @@ export class Keyspace {
     if (request.kind === 'scan') return Promise.resolve(refusals.scanUnsupported());
     if (isReserved(request.key)) return Promise.resolve(refusals.reservedKey());
     if (request.kind === 'get') return this.#rows.get(request);
-    const level = request.level ?? defaultLevel(this.place.policy);
+    const level = request.level ?? defaultLevel(this.connection.policy);
     return this.#order.confirmed(request, level, () => this.#mutate(request));
   }
 
   #mutate(request: MutateRequest): Promise<Reply> {
     if (request.name === null) return this.#rows.mutate(request);
-    const parts = {
-      ...this.parts,
+    const deps = {
+      ...this.deps,
       time: this.time,
       rows: this.#rows,
       receipts: this.#receipts,
       mint: this.#mint,
     };
-    return new IdempotentWrite(parts, request, request.name).run();
+    return new IdempotentWrite(deps, request, request.name).run();
   }
 
   hello(): Hello {
     const { datacenter: id, replicas } = this.cql;
-    const { keyspace, policy, hosts } = this.place;
+    const { keyspace, policy, hosts } = this.connection;
     return {
       cluster: keyspace,
       process: { node: id, incarnation: '0000000000000001' },
@@ -177,16 +177,16 @@ class KeyspaceTransport implements PipeTransport {
 export async function openKeyspace(
   url: string,
   discover: boolean,
-  parts: KeyspaceDeps,
+  deps: KeyspaceDeps,
 ): Promise<{ readonly nodes: readonly NodeAddress[]; readonly transport: PipeTransport }> {
-  const place = await parseCassandraUrl(url);
+  const connection = await parseCassandraUrl(url);
   const open = async (): Promise<Keyspace> => {
-    const cql = await openCql(place, !discover).catch((error: unknown) => {
-      throw isUnprepared(error) ? unprepared(place.keyspace, error) : error;
+    const cql = await openCql(connection, !discover).catch((error: unknown) => {
+      throw isUnprepared(error) ? unprepared(connection.keyspace, error) : error;
     });
     try {
-      const { buckets } = await readSettings(cql, place.keyspace, CONNECT_TIMEOUT_MS);
-      const keyspace = new Keyspace(cql, place, buckets, parts);
+      const { buckets } = await readSettings(cql, connection.keyspace, CONNECT_TIMEOUT_MS);
+      const keyspace = new Keyspace(cql, connection, buckets, deps);
       await keyspace.time.calibrate(cql, CONNECT_TIMEOUT_MS);
       return keyspace;
     } catch (error) {

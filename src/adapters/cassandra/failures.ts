@@ -67,8 +67,8 @@ export const CONNECTING: StatementInfo = { text: '', level: 'ONE', changes: fals
  */
 export function serverFailure(error: unknown, asked: StatementInfo): FulcrumError {
   if (error instanceof FulcrumError) return error;
-  const { told, why } = causeOf(error);
-  return new FulcrumError(detailsOf(told, why, asked), { cause: error });
+  const { driverError, why } = causeOf(error);
+  return new FulcrumError(detailsOf(driverError, why, asked), { cause: error });
 }
 
 /** Returns whether the error indicates a missing keyspace or table. */
@@ -82,21 +82,22 @@ export function isReadFailure(error: unknown): boolean {
 }
 
 /** Returns the underlying cause of a driver error. If every host failed, uses the first host's error. */
-function causeOf(error: unknown): { readonly told: DriverError; readonly why: string } {
-  const told = error as DriverError;
-  const [host, reason] = Object.entries(told.innerErrors ?? {})[0] ?? [];
-  if (host === undefined || reason === undefined) return { told, why: messageOf(error) };
-  if (reason.name === 'AuthenticationError') return { told: reason, why: reason.message };
-  return { told: isBadCertificate(reason) ? reason : told, why: `${host}: ${reason.message}` };
+function causeOf(error: unknown): { readonly driverError: DriverError; readonly why: string } {
+  const driverError = error as DriverError;
+  const [host, reason] = Object.entries(driverError.innerErrors ?? {})[0] ?? [];
+  if (host === undefined || reason === undefined) return { driverError, why: messageOf(error) };
+  if (reason.name === 'AuthenticationError') return { driverError: reason, why: reason.message };
+  return { driverError: isBadCertificate(reason) ? reason : driverError, why: `${host}: ${reason.message}` };
 }
 
-function detailsOf(told: DriverError, why: string, asked: StatementInfo): ErrorDetails {
+function detailsOf(driverError: DriverError, why: string, asked: StatementInfo): ErrorDetails {
   if (ROLES_UNREADABLE.test(why)) return notDone('UNAVAILABLE', why, 'retry when more Cassandra nodes are up');
-  if (typeof told.code !== 'number') return withoutCode(told, why, asked);
-  if (REJECTIONS.includes(told.code)) return never('INVALID_ARGUMENT', `Cassandra rejected the statement: ${why}`);
-  switch (told.code) {
+  if (typeof driverError.code !== 'number') return withoutCode(driverError, why, asked);
+  if (REJECTIONS.includes(driverError.code))
+    return never('INVALID_ARGUMENT', `Cassandra rejected the statement: ${why}`);
+  switch (driverError.code) {
     case UNAVAILABLE:
-      return unavailable(told, asked);
+      return unavailable(driverError, asked);
     case BOOTSTRAPPING:
       return notDone('UNAVAILABLE', 'the Cassandra coordinator is still starting');
     case UNPREPARED:
@@ -112,34 +113,34 @@ function detailsOf(told: DriverError, why: string, asked: StatementInfo): ErrorD
       return asked.changes ? unknownOutcome(why) : notDone('OVERLOADED', `Cassandra is overloaded: ${why}`);
     case READ_TIMEOUT:
     case WRITE_TIMEOUT:
-      return unanswered(told, asked);
+      return unanswered(driverError, asked);
     case READ_FAILURE:
     case WRITE_FAILURE:
-      return replicasFailed(told, asked);
+      return replicasFailed(driverError, asked);
     default: {
-      const failed = `Cassandra failed with error 0x${told.code.toString(16).padStart(4, '0')} (${why})`;
+      const failed = `Cassandra failed with error 0x${driverError.code.toString(16).padStart(4, '0')} (${why})`;
       return asked.changes ? unknownOutcome(failed) : notDone('UNAVAILABLE', failed, SEE_LOGS);
     }
   }
 }
 
-function withoutCode(told: DriverError, why: string, asked: StatementInfo): ErrorDetails {
-  if (told.name === 'AuthenticationError') {
+function withoutCode(driverError: DriverError, why: string, asked: StatementInfo): ErrorDetails {
+  if (driverError.name === 'AuthenticationError') {
     const refused = `Cassandra refused the login: ${withoutFinalPeriod(why)}`;
     return never('UNAUTHENTICATED', `${refused}. Check NAME:PASSWORD@ in the connection string`);
   }
-  if (isBadCertificate(told)) {
+  if (isBadCertificate(driverError)) {
     const refused = `Cassandra's certificate was not accepted: ${withoutFinalPeriod(why)}`;
     return never('UNAUTHENTICATED', `${refused}. Check the host names, ca and name in the connection string`);
   }
   // The driver checks its arguments, such as the datacenter, before it sends anything.
-  if (told.name === 'ArgumentError')
+  if (driverError.name === 'ArgumentError')
     return never('INVALID_ARGUMENT', `${withoutFinalPeriod(why)}. Correct the connection string`);
-  if (told.name === 'NoHostAvailableError' || told.requestNotWritten === true)
+  if (driverError.name === 'NoHostAvailableError' || driverError.requestNotWritten === true)
     return notDone('UNAVAILABLE', `no Cassandra node is reachable: ${why}`);
-  if (told.name === 'BusyConnectionError') return notDone('OVERLOADED', why);
+  if (driverError.name === 'BusyConnectionError') return notDone('OVERLOADED', why);
   if (asked.changes) return unknownOutcome(why);
-  return notDone(told.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', why);
+  return notDone(driverError.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', why);
 }
 
 function isBadCertificate({ code }: DriverError): boolean {
@@ -147,13 +148,14 @@ function isBadCertificate({ code }: DriverError): boolean {
 }
 
 /**
- * Cassandra counts the live replicas before it sends a write. A transaction counts them again for its commit, when Paxos
- * has already accepted the value, so only a shortage at the serial level proves that a transaction had no effect.
+ * Cassandra counts the live replicas before it sends a write. A transaction counts them again for its commit, when
+ * Paxos has already accepted the value, so only a shortage at the serial level proves that a transaction had no effect.
  */
-function unavailable(told: DriverError, asked: StatementInfo): ErrorDetails {
-  const counts = { required: told.required, received: told.alive };
-  const mayBeAccepted = asked.changes && /\sIF\s/.test(asked.text) && !SERIAL_LEVELS.includes(told.consistencies);
-  const why = tooFew(told, asked);
+function unavailable(driverError: DriverError, asked: StatementInfo): ErrorDetails {
+  const counts = { required: driverError.required, received: driverError.alive };
+  const mayBeAccepted =
+    asked.changes && /\sIF\s/.test(asked.text) && !SERIAL_LEVELS.includes(driverError.consistencies);
+  const why = tooFew(driverError, asked);
   return { ...(mayBeAccepted ? unknownOutcome(why) : notDone('UNAVAILABLE', why, LOWER_LEVEL)), ...counts };
 }
 
@@ -162,8 +164,8 @@ function unanswered({ blockFor: required, received }: DriverError, { level, chan
   return { ...(changes ? unknownOutcome(why) : notDone('TIMEOUT', why, LOWER_LEVEL)), required, received };
 }
 
-function replicasFailed(told: DriverError, { level, changes }: StatementInfo): ErrorDetails {
-  const { blockFor: required, received, failures = 1 } = told;
+function replicasFailed(driverError: DriverError, { level, changes }: StatementInfo): ErrorDetails {
+  const { blockFor: required, received, failures = 1 } = driverError;
   const why = `the statement failed on ${failures} of the replicas, so ${level} was not met`;
   const remedy = `${SEE_LOGS}, such as too many tombstones or a damaged file`;
   return { ...(changes ? unknownOutcome(why) : notDone('UNAVAILABLE', why, remedy)), required, received };

@@ -48,29 +48,29 @@ export class IdempotentWrite {
   readonly #deadlineMs: number;
 
   constructor(
-    private readonly parts: IdempotentWriteDeps,
+    private readonly deps: IdempotentWriteDeps,
     private readonly request: MutateRequest,
     private readonly name: string,
   ) {
     this.#key = idempotencyRecordKey(name);
-    this.#deadlineMs = parts.clock.monotonicMs() + request.timeoutMs;
+    this.#deadlineMs = deps.clock.monotonicMs() + request.timeoutMs;
   }
 
   async run(): Promise<Reply> {
     const { key, operation } = this.request;
-    const onlyLooks = isLookUp(operation.mutation);
+    const isLookupOnly = isLookUp(operation.mutation);
     const { id, fingerprint } = operation;
     // A lookup of an unused idempotency key records "not applied", which blocks any later write with that key.
-    const outcome = onlyLooks ? NOT_APPLIED : null;
-    const own: IdempotencyRecord = { key, fingerprint, operation: id, shared: onlyLooks, outcome };
+    const outcome = isLookupOnly ? NOT_APPLIED : null;
+    const own: IdempotencyRecord = { key, fingerprint, operation: id, shared: isLookupOnly, outcome };
     const written = await this.#put(own, 'absent');
     if (written.kind === 'mutated') {
-      return onlyLooks ? this.#recorded(NOT_APPLIED) : this.#execute({ claim: own, version: written.version }, true);
+      return isLookupOnly ? this.#recorded(NOT_APPLIED) : this.#execute({ claim: own, version: written.version }, true);
     }
     if (written.kind !== 'error' || written.error.code !== 'CONDITION_FAILED') return this.#notClaimed(written);
     const held = await this.#held();
     if ('kind' in held) return this.#notClaimed(held);
-    const isSame = onlyLooks || held.claim.fingerprint === fingerprint;
+    const isSame = isLookupOnly || held.claim.fingerprint === fingerprint;
     if (held.claim.key !== key || !isSame) return refusals.opMismatch();
     if (held.claim.outcome !== null) return this.#recorded(held.claim.outcome);
     return this.#join(held);
@@ -92,7 +92,7 @@ export class IdempotentWrite {
 
   async #execute({ claim, version }: StoredIdempotencyRecord, isFirst: boolean): Promise<Reply> {
     const operation = makeOperation(claim.operation, 'consensus', this.request.operation.mutation);
-    const reply = await this.parts.rows.mutate({ ...this.request, operation, timeoutMs: this.#leftMs });
+    const reply = await this.deps.rows.mutate({ ...this.request, operation, timeoutMs: this.#leftMs });
     if (reply.kind === 'error' && reply.error.code === 'TOO_OLD') {
       if (isFirst) return this.#mintAgain({ claim, version }, reply.error.floor ?? 0);
       return refusals.outcomeUnknown(
@@ -112,7 +112,7 @@ export class IdempotentWrite {
    * already using the old ID.
    */
   async #mintAgain({ claim, version }: StoredIdempotencyRecord, floor: number): Promise<Reply> {
-    const { mint, time } = this.parts;
+    const { mint, time } = this.deps;
     const again = { ...claim, operation: mint.mint(this.request.key, time.now(), floor) };
     const written = await this.#put(again, version);
     if (written.kind !== 'mutated') return this.#notClaimed(written);
@@ -120,7 +120,7 @@ export class IdempotentWrite {
   }
 
   async #held(): Promise<StoredIdempotencyRecord | Reply> {
-    const { rows } = this.parts;
+    const { rows } = this.deps;
     const read = { kind: 'get', key: this.#key, level: 'QUORUM', allowStale: false, timeoutMs: this.#leftMs } as const;
     const reply = await rows.get(read);
     const claim =
@@ -131,7 +131,7 @@ export class IdempotentWrite {
   }
 
   #put(claim: IdempotencyRecord, expect: Expectation): Promise<Reply> {
-    const { mint, time, rows } = this.parts;
+    const { mint, time, rows } = this.deps;
     const operation = makeOperation(mint.mint(this.#key, time.now()), 'consensus', idempotencyRecordPut(claim, expect));
     const timeoutMs = this.#leftMs;
     return rows.mutate({ kind: 'mutate', key: this.#key, level: 'QUORUM', operation, name: null, timeoutMs });
@@ -139,7 +139,7 @@ export class IdempotentWrite {
 
   #recorded({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
     const { level, operation, timeoutMs } = this.request;
-    const receipt = this.parts.receipts.of({
+    const receipt = this.deps.receipts.of({
       operation: receiptOperation(operation.mutation),
       level: level ?? 'QUORUM',
       guarantee,
@@ -161,6 +161,6 @@ export class IdempotentWrite {
   }
 
   get #leftMs(): number {
-    return Math.max(1, this.#deadlineMs - this.parts.clock.monotonicMs());
+    return Math.max(1, this.#deadlineMs - this.deps.clock.monotonicMs());
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Builds a schema 2 key index from the values table. It does not need the index that it replaces, so it serves to migrate
- * from schema 1, to recover a damaged index, and to add an index to a keyspace without one.
+ * Builds a schema 2 key index from the values table. It does not need the index that it replaces, so it serves to
+ * migrate from schema 1, to recover a damaged index, and to add an index to a keyspace without one.
  */
 import { compareKeys } from '../../core/scan/key-range.js';
 import { BUCKETS_DEFAULT, directoryOf, SCHEMA_1, type Directory, type Rewrite } from './index-directory.js';
@@ -51,14 +51,14 @@ export async function buildIndex(session: MaintenanceSession, options: BuildOpti
 
 /** Chooses the segments from the start of the token ring, which is a uniform sample of the keys. */
 async function planBuild(session: MaintenanceSession, { segments, buckets }: Directory): Promise<Rewrite> {
-  const { random, tell, partitionKeysMax } = session.parts;
+  const { random, onProgress, partitionKeysMax } = session.deps;
   const sizing = { buckets, partitionKeysMax };
   const sample = new Set<string>();
   let live = 0;
   for await (const { keys, done } of liveKeysFrom(session, FIRST_TOKEN)) {
     for (const key of keys) sample.add(key);
     live = sample.size / done;
-    tell({ phase: 'examining', done: sample.size, unit: 'keys' });
+    onProgress({ phase: 'examining', done: sample.size, unit: 'keys' });
     if (sample.size >= Math.max(SAMPLE_MIN, (SAMPLES_PER_SEGMENT * live) / targetKeys(sizing))) break;
   }
   const into = newSegments(['', ...boundariesOf([...sample].sort(compareKeys), live, sizing)], buckets, random);

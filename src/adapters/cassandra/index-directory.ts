@@ -80,7 +80,7 @@ export function segmentsFor(directory: Directory, key: string): Segment[] {
 }
 
 /** A part of a scan's range, and the segments whose union lists its keys. */
-export interface Stretch {
+export interface Subrange {
   readonly range: KeyRange;
   readonly segments: readonly Segment[];
 }
@@ -89,7 +89,7 @@ export interface Stretch {
  * Returns the first part of a range, in scan order, that crosses no segment boundary. During a rewrite a scan also
  * reads the new segment, because a client with a newer directory may already write only there.
  */
-export function firstStretch(directory: Directory, range: KeyRange): Stretch {
+export function firstSubrange(directory: Directory, range: KeyRange): Subrange {
   const current = firstIn(directory.segments, range);
   const into = rewriteOf(directory, current.segment)?.into;
   if (into === undefined) return { range: current.range, segments: [current.segment] };

@@ -57,8 +57,9 @@ export function planRewrites(surveys: readonly Survey[], sizing: Sizing, random:
   }
   return groups.flatMap(({ members }) => {
     const { segment, entries, live, boundaries } = members[0]!;
-    const isWorn = entries > 0 && entries - live >= DEAD_SHARE_MAX * entries;
-    if (members.length === 1 && entries <= 2 * target && !isWorn && segment.buckets === sizing.buckets) return [];
+    const hasTooManyDead = entries > 0 && entries - live >= DEAD_SHARE_MAX * entries;
+    if (members.length === 1 && entries <= 2 * target && !hasTooManyDead && segment.buckets === sizing.buckets)
+      return [];
     const into = newSegments([segment.from, ...boundaries], sizing.buckets, random);
     return [{ old: members.map((one) => one.segment.id), into }];
   });

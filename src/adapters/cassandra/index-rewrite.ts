@@ -31,18 +31,18 @@ import type { MaintenanceSession } from './maintenance-session.js';
  * take, so that a write whose client crashed has landed too.
  */
 const LEASES_TO_WAIT = 3;
-const ENTRIES_TOGETHER = 500;
-const PARTITIONS_TOGETHER = 4;
+const ENTRIES_PER_PAGE = 500;
+const PARTITION_CONCURRENCY = 4;
 /** Pages of the values table between two saves of the position. */
 const CHECKPOINT_PAGES = 20;
 
 /** Lists one partition of a segment in key order. */
 export async function* entriesOf(session: MaintenanceSession, id: string, bucket: number): AsyncGenerator<string[]> {
   for (let from = ''; ;) {
-    const range = { from, to: '', reverse: false, limit: ENTRIES_TOGETHER };
+    const range = { from, to: '', reverse: false, limit: ENTRIES_PER_PAGE };
     const keys = await readEntries(session, { id, bucket }, range, 'ALL', 0);
     yield keys;
-    if (keys.length < ENTRIES_TOGETHER) return;
+    if (keys.length < ENTRIES_PER_PAGE) return;
     from = keyAfter(keys.at(-1)!);
   }
 }
@@ -92,9 +92,9 @@ export class Rewriter {
   }
 
   async #waitForClients(ms: number): Promise<void> {
-    const { sleep, tell } = this.session.parts;
+    const { sleep, onProgress } = this.session.deps;
     for (let waited = 0; waited < ms; waited += 1_000) {
-      tell({ phase: 'waiting for clients', done: waited / 1_000, total: Math.ceil(ms / 1_000), unit: 's' });
+      onProgress({ phase: 'waiting for clients', done: waited / 1_000, total: Math.ceil(ms / 1_000), unit: 's' });
       await sleep(Math.min(1_000, ms - waited));
     }
   }
@@ -116,10 +116,10 @@ export class Rewriter {
     const readPartition = async (partition: Partition): Promise<void> => {
       for await (const keys of readableEntriesOf(session, partition)) {
         await liveAmong(session, keys);
-        session.parts.tell({ phase: 'examining', done: (done += keys.length), unit: 'keys' });
+        session.deps.onProgress({ phase: 'examining', done: (done += keys.length), unit: 'keys' });
       }
     };
-    await session.each(old, readPartition, PARTITIONS_TOGETHER);
+    await session.each(old, readPartition, PARTITION_CONCURRENCY);
   }
 
   async #copy(old: readonly Partition[], into: readonly Segment[]): Promise<void> {
@@ -129,10 +129,10 @@ export class Rewriter {
         const live = await liveAmong(session, keys);
         await this.#write(into, live);
         counts.removed += keys.length - live.length;
-        session.parts.tell({ phase: 'copying', done: (counts.read += keys.length), unit: 'keys' });
+        session.deps.onProgress({ phase: 'copying', done: (counts.read += keys.length), unit: 'keys' });
       }
     };
-    await session.each(old, copyPartition, PARTITIONS_TOGETHER);
+    await session.each(old, copyPartition, PARTITION_CONCURRENCY);
   }
 
   async #fill(rewrite: Rewrite, start: bigint): Promise<void> {
@@ -140,7 +140,7 @@ export class Rewriter {
     let pages = 0;
     for await (const { keys, next, done } of liveKeysFrom(session, start)) {
       await this.#write(rewrite.into, keys);
-      session.parts.tell({ phase: 'indexing values', done: Math.floor(100 * done), total: 100, unit: '%' });
+      session.deps.onProgress({ phase: 'indexing values', done: Math.floor(100 * done), total: 100, unit: '%' });
       if ((pages += 1) % CHECKPOINT_PAGES !== 0) continue;
       const advanced = (one: Rewrite): Rewrite =>
         isSameRewrite(one, rewrite) && BigInt(one.token!) < next ? { ...one, token: String(next) } : one;

@@ -9,7 +9,7 @@ import { groupsOf, type MaintenanceSession } from './maintenance-session.js';
 /** A segment's sample has between this many keys and twice as many, unless the segment is smaller. */
 const SAMPLE_MIN = 512;
 /** Rewrites in progress at once. Clients write each new key twice in their ranges. */
-const REWRITES_TOGETHER = 64;
+const REWRITE_CONCURRENCY = 64;
 
 export interface Swept {
   /** Entries in the index before the sweep. For schema 2 it is an estimate, except in small segments. */
@@ -22,7 +22,7 @@ export interface Swept {
 
 /** @param buckets - a new bucket count for all segments */
 export async function sweepSegments(session: MaintenanceSession, buckets?: number): Promise<Swept> {
-  const { random, tell, partitionKeysMax } = session.parts;
+  const { random, onProgress, partitionKeysMax } = session.deps;
   const rewriter = new Rewriter(session);
   if (hasWorkLeft((await session.directory()).directory)) await rewriter.round();
   const directory = await session.publish((current) => ({ ...current, buckets: buckets ?? current.buckets }));
@@ -31,9 +31,9 @@ export async function sweepSegments(session: MaintenanceSession, buckets?: numbe
   let examined = rewriter.counts.removed;
   for (const segment of directory.segments.filter(isStored)) {
     surveys.push(await survey(session, segment, sizing));
-    tell({ phase: 'examining', done: (examined += surveys.at(-1)!.entries), unit: 'keys' });
+    onProgress({ phase: 'examining', done: (examined += surveys.at(-1)!.entries), unit: 'keys' });
   }
-  for (const planned of groupsOf(planRewrites(surveys, sizing, random), REWRITES_TOGETHER))
+  for (const planned of groupsOf(planRewrites(surveys, sizing, random), REWRITE_CONCURRENCY))
     await rewriter.round(planned);
   await rewriter.round();
   const sweptAtMs = await session.nowMs();

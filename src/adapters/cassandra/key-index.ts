@@ -11,14 +11,14 @@ import type { Clock } from '../../ports/clock.js';
 import type { Cql } from './cql.js';
 import {
   bucketOf,
-  firstStretch,
+  firstSubrange,
   NO_INDEX,
   PARTITION_KEYS_MAX,
   SCHEMA_1,
   segmentsFor,
   type Directory,
   type Segment,
-  type Stretch,
+  type Subrange,
 } from './index-directory.js';
 import { DirectoryLease } from './index-lease.js';
 import { ADD_ENTRY, readEntries } from './index-tables.js';
@@ -61,8 +61,8 @@ export class KeyIndex {
   #added = { sweptAtMs: 0, count: 0 };
   #warnedAtMs = -Infinity;
 
-  constructor(private readonly parts: KeyIndexDeps) {
-    this.#lease = new DirectoryLease(parts.cql, parts.clock, parts.buckets);
+  constructor(private readonly deps: KeyIndexDeps) {
+    this.#lease = new DirectoryLease(deps.cql, deps.clock, deps.buckets);
   }
 
   /** Adds a key to the index. Await this before writing the key's value at the same level. */
@@ -75,7 +75,7 @@ export class KeyIndex {
    * rewrite may have found no value and left the key out. Normally the cache answers this without a statement.
    */
   async confirmed(request: MutateRequest, level: Level, write: () => Promise<Reply>): Promise<Reply> {
-    const { clock } = this.parts;
+    const { clock } = this.deps;
     const endMs = clock.monotonicMs() + request.timeoutMs;
     const reply = await write();
     if (reply.kind !== 'mutated' || request.operation.mutation.kind === 'delete') return reply;
@@ -94,9 +94,9 @@ export class KeyIndex {
     return this.#underLease(timeoutMs, async (directory, leftMs) => {
       if (directory.segments[0]!.id === NO_INDEX.id) throw noIndex(directory);
       for (let range = whole; ;) {
-        const stretch = firstStretch(directory, range);
-        const { keys, through } = await this.#read(stretch, limit, level, leftMs());
-        const rest = restOf(range, stretch.range);
+        const subrange = firstSubrange(directory, range);
+        const { keys, through } = await this.#read(subrange, limit, level, leftMs());
+        const rest = restOf(range, subrange.range);
         if (keys.length > 0 || rest === undefined) {
           const end = through ?? (rest === undefined ? null : keys.at(-1)!);
           return { kind: 'keys', keys, deleted: [], through: end, doubtful: true };
@@ -111,7 +111,7 @@ export class KeyIndex {
     timeoutMs: number,
     work: (directory: Directory, leftMs: () => number) => Promise<T>,
   ): Promise<T> {
-    const { clock } = this.parts;
+    const { clock } = this.deps;
     const endMs = clock.monotonicMs() + timeoutMs;
     const leftMs = (): number => Math.max(1, endMs - clock.monotonicMs());
     for (let lease = await this.#lease.current(leftMs()); ;) {
@@ -126,7 +126,7 @@ export class KeyIndex {
   }
 
   async #insert(directory: Directory, key: string, level: Level, timeoutMs: number): Promise<void> {
-    const { cql, clock, time } = this.parts;
+    const { cql, clock, time } = this.deps;
     const [rank, atMs] = [RANKS[level], clock.monotonicMs()];
     const known = this.#listed.get(key);
     const have = known !== undefined && known.rank >= rank && atMs - known.atMs < LISTED_FOR_MS ? known.segments : [];
@@ -146,7 +146,7 @@ export class KeyIndex {
   }
 
   #warnIfOverdue({ sweptAtMs, buckets, segments }: Directory): void {
-    const { time, warn = emitWarning } = this.parts;
+    const { time, warn = emitWarning } = this.deps;
     if (segments[0]!.id === SCHEMA_1) return;
     if (this.#added.sweptAtMs !== sweptAtMs) this.#added = { sweptAtMs, count: 0 };
     this.#added.count += 1;
@@ -162,7 +162,7 @@ export class KeyIndex {
 
   /** Merges the partitions of a stretch. The result ends at the last key that every partition's results cover. */
   async #read(
-    { range, segments }: Stretch,
+    { range, segments }: Subrange,
     limit: number,
     level: Level,
     timeoutMs: number,
@@ -172,7 +172,7 @@ export class KeyIndex {
       segments.flatMap(({ id, buckets }) => {
         const share = Math.ceil((2 * limit) / buckets) + SPARE;
         return Array.from({ length: buckets }, async (_, bucket) => {
-          const keys = await readEntries(this.parts.cql, { id, bucket }, { ...range, limit: share }, level, timeoutMs);
+          const keys = await readEntries(this.deps.cql, { id, bucket }, { ...range, limit: share }, level, timeoutMs);
           const last = keys[share - 1];
           if (last !== undefined && (through === null || compareIn(range, last, through) < 0)) through = last;
           return keys;

@@ -18,7 +18,7 @@ import { receiptOperation } from '../../core/register/operation.js';
 export class KeyRows {
   readonly #turns = new LwtQueue();
 
-  constructor(private readonly parts: LwtWriteDeps) {}
+  constructor(private readonly deps: LwtWriteDeps) {}
 
   /** Reads a key. Failures resolve as error replies. */
   get(request: GetRequest): Promise<Reply> {
@@ -29,13 +29,13 @@ export class KeyRows {
   mutate(request: MutateRequest): Promise<Reply> {
     const { key, operation } = request;
     if (operation.form !== 'consensus') return this.#write(request).catch(failureReply);
-    const write = new LwtWrite(this.parts, request, this.#work(request));
+    const write = new LwtWrite(this.deps, request, this.#work(request));
     const name = `${revisionOf(operation)}.${operation.fingerprint}.${key}`;
     return this.#turns.enqueue(key, name, () => write.run()).catch(failureReply);
   }
 
   async #read(request: GetRequest): Promise<Reply> {
-    const { policy, time } = this.parts;
+    const { policy, time } = this.deps;
     const work = this.#work(request);
     const isDecided = prefersConsistency(policy) && work.level === 'QUORUM';
     const asked = isDecided ? 'SERIAL' : work.level;
@@ -48,7 +48,7 @@ export class KeyRows {
     const row = first.state === null && expectsRow(request) ? await readMissedRow(work, request.key) : first;
     const expired = row.state?.isExpired(time.now()) === true;
     const isWeak = isDecided && (row.state?.weak === true || (row !== first && row.state !== null));
-    const receipt = this.parts.receipts.of({
+    const receipt = this.deps.receipts.of({
       ...work.receiptFields('get'),
       guarantee:
         work.isDegraded || work.level === 'ONE' ? 'eventual' : isDecided && !isWeak ? 'linearizable' : 'quorum',
@@ -63,17 +63,17 @@ export class KeyRows {
     const work = this.#work(request);
     const state = lwwState(operation);
     const accepted = acceptedAt(Math.max(operation.id.time, (above?.time ?? 0) + 1));
-    if (state.hasValue) await this.parts.order.add(key, work.level, work.leftMs);
+    if (state.hasValue) await this.deps.order.add(key, work.level, work.leftMs);
     const kept = secondsToKeep(state, operation.id.time);
     await work.run(WRITE, [kept, BigInt(accepted.time), stateCell(state), revisionOf(operation), key]);
     const guarantee = work.level === 'ONE' ? 'eventual' : 'quorum';
-    const receipt = this.parts.receipts.of({ ...work.receiptFields(receiptOperation(operation.mutation)), guarantee });
+    const receipt = this.deps.receipts.of({ ...work.receiptFields(receiptOperation(operation.mutation)), guarantee });
     const { serverMicros } = work;
     return { kind: 'mutated', version: state.version, accepted, existed: null, receipt, serverMicros };
   }
 
   #work({ level, timeoutMs }: GetRequest | MutateRequest): RequestContext {
-    return new RequestContext(this.parts, level ?? defaultLevel(this.parts.policy), timeoutMs);
+    return new RequestContext(this.deps, level ?? defaultLevel(this.deps.policy), timeoutMs);
   }
 }
 

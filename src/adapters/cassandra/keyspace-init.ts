@@ -46,9 +46,9 @@ interface Initialized extends Layout {
 export async function initKeyspace(url: string, options: InitOptions = {}): Promise<Initialized> {
   if (options.index === false && (options.buckets !== undefined || options.schema === 1))
     throw invalidArgument('--no-index cannot be combined with --buckets or --schema 1. Nothing was changed');
-  const place = await parseCassandraUrl(url);
-  const { keyspace } = place;
-  const cql = await openCql({ ...place, isLocal: false }, false, false);
+  const connection = await parseCassandraUrl(url);
+  const { keyspace } = connection;
+  const cql = await openCql({ ...connection, isLocal: false }, false, false);
   try {
     const [copiesBefore, before] = [await copiesOf(cql, keyspace), await layoutOf(cql, keyspace)];
     if (copiesBefore === undefined && options.tablesOnly === true)
@@ -168,8 +168,8 @@ async function runWithRetries(cql: Cql, text: string): Promise<CqlAnswer['rows']
       return (await cql.run(reads(text), [], 'QUORUM', SCHEMA_MS)).rows;
     } catch (error) {
       const { code, retryable } = error as Partial<FulcrumError>;
-      const mayPass = retryable === true || (code === 'INVALID_ARGUMENT' && !text.startsWith('CREATE'));
-      if (!mayPass || performance.now() > untilMs) throw error;
+      const isTransient = retryable === true || (code === 'INVALID_ARGUMENT' && !text.startsWith('CREATE'));
+      if (!isTransient || performance.now() > untilMs) throw error;
       await sleep(SCHEMA_PAUSE_MS);
     }
   }

@@ -16,11 +16,11 @@ export const READ_TOKENS = reads(
 );
 export const READ_PARTITIONER = reads('SELECT partitioner FROM system.local');
 
-const TTLS_TOGETHER = 50;
+const TTLS_PER_QUERY = 50;
 /** Fewer, because each state may hold a value of 1 MiB. */
-const STATES_TOGETHER = 10;
-const SERIAL_READS_TOGETHER = 32;
-const ROWS_TOGETHER = 500;
+const STATES_PER_QUERY = 10;
+const SERIAL_READ_CONCURRENCY = 32;
+const ROWS_PER_PAGE = 500;
 /** The row of a deleted or expired value stays for an hour, so a row with a longer TTL has a value. */
 const LIVE_ABOVE_TTL_S = 3_630;
 
@@ -41,7 +41,7 @@ export async function liveAmong(session: MaintenanceSession, keys: readonly stri
   await session.each(
     keys.filter((key) => !live.has(key)),
     async (key) => rows.push((await session.run(READ_TTLS, [[key]], 'SERIAL')).rows),
-    SERIAL_READS_TOGETHER,
+    SERIAL_READ_CONCURRENCY,
   );
   for (const key of await liveRows(session, rows.flat())) live.add(key);
   return keys.filter((key) => live.has(key));
@@ -49,7 +49,7 @@ export async function liveAmong(session: MaintenanceSession, keys: readonly stri
 
 /** Returns the keys that have a committed value, in their given order. This is enough for an estimate. */
 export async function committedAmong(session: MaintenanceSession, keys: readonly string[]): Promise<string[]> {
-  const found = await Promise.all(groupsOf(keys, TTLS_TOGETHER).map((group) => session.all(READ_TTLS, [group])));
+  const found = await Promise.all(groupsOf(keys, TTLS_PER_QUERY).map((group) => session.all(READ_TTLS, [group])));
   const live = new Set(await liveRows(session, found.flat()));
   return keys.filter((key) => live.has(key));
 }
@@ -62,7 +62,7 @@ async function liveRows(session: MaintenanceSession, rows: CqlAnswer['rows']): P
     (ttl === null || (ttl as number) > LIVE_ABOVE_TTL_S ? live : unsure).push(key as string);
   if (unsure.length === 0) return live;
   const now: Micros = ((await session.nowMs()) - CLOCK_BOUND_MS) * 1_000;
-  await session.each(groupsOf(unsure, STATES_TOGETHER), async (group) => {
+  await session.each(groupsOf(unsure, STATES_PER_QUERY), async (group) => {
     for (const row of await session.all(READ_STATES, [group])) {
       const { state } = rowOf(row);
       if (state !== null && state.hasValue && !state.isExpired(now)) live.push(row['key'] as string);
@@ -90,7 +90,7 @@ export async function* liveKeysFrom(session: MaintenanceSession, start: bigint):
     const to = from + span > LAST_TOKEN ? LAST_TOKEN : from + span;
     let rows: CqlAnswer['rows'];
     try {
-      rows = await session.all(READ_TOKENS, [from, to, ROWS_TOGETHER]);
+      rows = await session.all(READ_TOKENS, [from, to, ROWS_PER_PAGE]);
     } catch (error) {
       // Rows whose TTL has ended are tombstones, and a narrower range has fewer of them.
       const isTooWide = isReadFailure(error) || (error instanceof FulcrumError && error.code === 'TIMEOUT');
@@ -98,7 +98,7 @@ export async function* liveKeysFrom(session: MaintenanceSession, start: bigint):
       span /= 16n;
       continue;
     }
-    const isFull = rows.length === ROWS_TOGETHER;
+    const isFull = rows.length === ROWS_PER_PAGE;
     // Two keys can share a token, so a full page's last token is read again.
     from = isFull ? (rows.at(-1)!['position'] as bigint) : to + 1n;
     if (!isFull && span < TOKENS) span += span / 8n;

@@ -48,7 +48,7 @@ export class LwtWrite {
   #isOutcomeUnknown = false;
 
   constructor(
-    private readonly parts: LwtWriteDeps,
+    private readonly deps: LwtWriteDeps,
     private readonly request: MutateRequest,
     private readonly work: RequestContext,
   ) {}
@@ -63,7 +63,7 @@ export class LwtWrite {
         if (reply !== undefined) return reply;
         const pauseMs = exponentialBackoffMs(retry, PAUSE_MIN_MS, PAUSE_MAX_MS);
         await this.work.pause(
-          this.parts.random.unit() * pauseMs,
+          this.deps.random.unit() * pauseMs,
           'every attempt conflicted with another write to the key',
         );
       }
@@ -83,7 +83,7 @@ export class LwtWrite {
   async #try(level: 'QUORUM' | 'SERIAL'): Promise<Reply | undefined> {
     const { operation, key } = this.request;
     const row = await this.work.read(key, level);
-    const now = this.parts.time.now();
+    const now = this.deps.time.now();
     const { state, outcomes } = applyOperations(baseOf(row, now), [operation], {
       ballot: { ...operation.id, time: Math.max(operation.id.time, row.accepted.time + 1), sub: 1 },
       owner: null,
@@ -126,7 +126,7 @@ export class LwtWrite {
    * highest timestamp, so the write must be later than both the row it replaces and its operation ID.
    */
   async #waitForServerTime(time: Micros): Promise<void> {
-    const aheadMs = (time - this.parts.time.now()) / 1_000 + 1;
+    const aheadMs = (time - this.deps.time.now()) / 1_000 + 1;
     if (aheadMs <= 0) return;
     if (aheadMs <= CLOCK_BOUND_MS) return this.work.pause(aheadMs, "the key's timestamp is ahead of Cassandra's clock");
     const skew = { replica: 'Cassandra', ahead: aheadMs * 1_000 };
@@ -138,14 +138,14 @@ export class LwtWrite {
    * Cassandra did not respond.
    */
   async #swap(row: StoredRow, state: State): Promise<Ballot | undefined> {
-    const { work, parts, request } = this;
+    const { work, deps, request } = this;
     const { key, operation } = request;
     // Skip indexing the key if a transaction stored its current value without a TTL: such a key is already in the scan
     // index, and cleanup does not remove it.
     const isListed = row.state?.hasValue === true && row.state.expiresAt === 0 && !row.state.weak;
-    if (state.hasValue && !isListed && !isReserved(key)) await parts.order.add(key, 'QUORUM', work.leftMs);
-    const revision = revisionOf(operation, parts.cql.local?.datacenter);
-    const values = [secondsToKeep(state, parts.time.now()), stateCell(state), revision, key, row.revision];
+    if (state.hasValue && !isListed && !isReserved(key)) await deps.order.add(key, 'QUORUM', work.leftMs);
+    const revision = revisionOf(operation, deps.cql.local?.datacenter);
+    const values = [secondsToKeep(state, deps.time.now()), stateCell(state), revision, key, row.revision];
     try {
       const { rows } = await work.run(COMPARE_AND_SET, values, 'QUORUM');
       return rows[0]?.['[applied]'] === true ? await this.#acceptedAfter(row, revision) : undefined;
@@ -171,7 +171,7 @@ export class LwtWrite {
   }
 
   async #answer({ kind, version, existed, weak, replayed, counter }: Decided, accepted: Ballot): Promise<Reply> {
-    const { work, request, parts } = this;
+    const { work, request, deps } = this;
     const shortfall = work.level === 'ALL' ? await this.#replicateToAll() : undefined;
     if (shortfall !== undefined)
       return kind === 'applied'
@@ -186,10 +186,7 @@ export class LwtWrite {
       afterLatencyWrite: weak,
     };
     const { serverMicros } = work;
-    const answer = withCounter(
-      { version, existed, accepted, receipt: parts.receipts.of(facts), serverMicros },
-      counter,
-    );
+    const answer = withCounter({ version, existed, accepted, receipt: deps.receipts.of(facts), serverMicros }, counter);
     return kind === 'applied' ? { kind: 'mutated', ...answer } : refusals.conditionFailed(answer);
   }
 
@@ -198,8 +195,8 @@ export class LwtWrite {
    * returns how many replicas were required and how many responded.
    */
   async #replicateToAll(): Promise<refusals.Shortfall | undefined> {
-    const { work, parts, request } = this;
-    const { replicas, local } = parts.cql;
+    const { work, deps, request } = this;
+    const { replicas, local } = deps.cql;
     try {
       await work.read(request.key, 'ALL');
       return undefined;

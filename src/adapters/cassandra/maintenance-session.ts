@@ -24,7 +24,7 @@ export interface Step {
 export interface MaintenanceDeps {
   readonly random: Random;
   readonly sleep: (ms: number) => Promise<void>;
-  readonly tell: (step: Step) => void;
+  readonly onProgress: (step: Step) => void;
   /** A sweep splits a segment whose partitions have more entries than this. */
   readonly partitionKeysMax: number;
 }
@@ -36,7 +36,7 @@ export function groupsOf<T>(items: readonly T[], size: number): T[][] {
 export class MaintenanceSession {
   constructor(
     private readonly cql: Pick<Cql, 'run'>,
-    readonly parts: MaintenanceDeps,
+    readonly deps: MaintenanceDeps,
   ) {}
 
   async run(statement: Statement, values: readonly unknown[], level: CqlLevel): Promise<CqlAnswer> {
@@ -46,7 +46,7 @@ export class MaintenanceSession {
       } catch (error) {
         if (!(error instanceof FulcrumError) || !error.retryable || isReadFailure(error)) throw error;
         if (attempt === ATTEMPTS) throw interrupted(error);
-        await this.parts.sleep(attempt * PAUSE_MS);
+        await this.deps.sleep(attempt * PAUSE_MS);
       }
     }
   }
@@ -72,12 +72,12 @@ export class MaintenanceSession {
   }
 
   /** Runs `work` for each item, a few at a time, and starts no more after a failure. */
-  async each<T>(items: readonly T[], work: (item: T) => Promise<unknown>, together = CONCURRENCY): Promise<void> {
+  async each<T>(items: readonly T[], work: (item: T) => Promise<unknown>, concurrency = CONCURRENCY): Promise<void> {
     const left = [...items].reverse();
     const worker = async (): Promise<void> => {
       while (left.length > 0) await work(left.pop()!);
     };
-    await Promise.all(Array.from({ length: together }, worker)).finally(() => (left.length = 0));
+    await Promise.all(Array.from({ length: concurrency }, worker)).finally(() => (left.length = 0));
   }
 
   directory(): Promise<StoredDirectory> {
@@ -94,7 +94,7 @@ export class MaintenanceSession {
       const changed = change(directory);
       const [row] = await this.all(SWAP_DIRECTORY, [revision + 1, JSON.stringify(changed), revision]);
       if (row?.['[applied]'] === true) return changed;
-      await this.parts.sleep(this.parts.random.unit() * PAUSE_MS);
+      await this.deps.sleep(this.deps.random.unit() * PAUSE_MS);
     }
   }
 }

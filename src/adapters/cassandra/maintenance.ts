@@ -21,8 +21,8 @@ interface SweepOptions extends Partial<MaintenanceDeps> {
 }
 
 /** Removes keys without a value from the index, and in schema 2 also splits and merges its segments. */
-export function sweepKeyspace(url: string, { buckets, ...parts }: SweepOptions = {}): Promise<Swept> {
-  return maintain(url, parts, async ({ session, keyspace, oldBuckets }) => {
+export function sweepKeyspace(url: string, { buckets, ...deps }: SweepOptions = {}): Promise<Swept> {
+  return maintain(url, deps, async ({ session, keyspace, oldBuckets }) => {
     if (oldBuckets === undefined) return sweepSegments(session, buckets);
     if (buckets === undefined) return sweepBuckets(session, oldBuckets);
     throw invalidArgument(
@@ -41,8 +41,8 @@ interface MigrateOptions extends Partial<MaintenanceDeps> {
 
 /** Moves a keyspace to schema 2, or continues an interrupted migration. */
 export function migrateKeyspace(url: string, options: MigrateOptions = {}): Promise<Built> {
-  const { clientsUpgraded = false, rebuild = false, leaseMs, ...parts } = options;
-  return maintain(url, parts, async ({ cql, session, keyspace, oldBuckets }) => {
+  const { clientsUpgraded = false, rebuild = false, leaseMs, ...deps } = options;
+  return maintain(url, deps, async ({ cql, session, keyspace, oldBuckets }) => {
     if (oldBuckets !== undefined && !clientsUpgraded)
       throw invalidArgument(
         `keyspace ${keyspace} has schema 1. An older SDK cannot connect to schema 2, and scans would miss the keys that a connected one ` +
@@ -63,19 +63,19 @@ interface Opened {
 
 async function maintain<T>(
   url: string,
-  parts: Partial<MaintenanceDeps>,
+  deps: Partial<MaintenanceDeps>,
   work: (opened: Opened) => Promise<T>,
 ): Promise<T> {
-  const place = await parseCassandraUrl(url);
-  const { keyspace } = place;
+  const connection = await parseCassandraUrl(url);
+  const { keyspace } = connection;
   // Changes to the directory must be serialized across all datacenters, even if the URL asks for local consistency.
-  const cql = await openCql({ ...place, isLocal: false }, false).catch((error: unknown) => {
+  const cql = await openCql({ ...connection, isLocal: false }, false).catch((error: unknown) => {
     throw isUnprepared(error) ? unprepared(keyspace, error) : error;
   });
   try {
     const { buckets: oldBuckets } = await readSettings(cql, keyspace, SETTINGS_MS);
-    const defaults = { random: systemRandom, sleep, tell: () => undefined, partitionKeysMax: PARTITION_KEYS_MAX };
-    return await work({ cql, session: new MaintenanceSession(cql, { ...defaults, ...parts }), keyspace, oldBuckets });
+    const defaults = { random: systemRandom, sleep, onProgress: () => undefined, partitionKeysMax: PARTITION_KEYS_MAX };
+    return await work({ cql, session: new MaintenanceSession(cql, { ...defaults, ...deps }), keyspace, oldBuckets });
   } finally {
     await cql.close();
   }

@@ -26,31 +26,31 @@ export class RequestContext {
   isDegraded = false;
 
   constructor(
-    private readonly parts: RequestContextDeps,
+    private readonly deps: RequestContextDeps,
     readonly level: Level,
     timeoutMs: number,
   ) {
-    this.#startedMs = parts.clock.monotonicMs();
+    this.#startedMs = deps.clock.monotonicMs();
     this.#deadlineMs = this.#startedMs + timeoutMs;
   }
 
   get leftMs(): number {
-    return this.#deadlineMs - this.parts.clock.monotonicMs();
+    return this.#deadlineMs - this.deps.clock.monotonicMs();
   }
 
   get serverMicros(): Micros {
-    return Math.round((this.parts.clock.monotonicMs() - this.#startedMs) * 1_000);
+    return Math.round((this.deps.clock.monotonicMs() - this.#startedMs) * 1_000);
   }
 
   async run(statement: Statement, values: readonly unknown[], level: CqlLevel = this.level): Promise<CqlAnswer> {
-    const answer = await this.parts.cql.run(statement, values, level, Math.max(1, this.leftMs));
+    const answer = await this.deps.cql.run(statement, values, level, Math.max(1, this.leftMs));
     this.rounds += 1;
     this.coordinator = answer.coordinator;
     return answer;
   }
 
   async read(key: string, level: CqlLevel): Promise<StoredRow> {
-    const { cql, clock, time } = this.parts;
+    const { cql, clock, time } = this.deps;
     const sentMs = clock.monotonicMs();
     const { rows } = await this.run(READ, [key], level);
     time.observe(rows[0]?.['now'], sentMs);
@@ -60,7 +60,7 @@ export class RequestContext {
   /** Sleeps for `ms`. Throws TIMEOUT instead if the sleep would end after the request's deadline. */
   async pause(ms: number, why: string): Promise<void> {
     if (ms >= this.leftMs) throw new FulcrumError(refusals.timeout(why).error);
-    await new Promise<void>((resolve) => this.parts.clock.setTimer(ms, resolve));
+    await new Promise<void>((resolve) => this.deps.clock.setTimer(ms, resolve));
   }
 
   /** Returns the receipt fields that describe how the request was executed. */

@@ -12,7 +12,7 @@ const LISTED = reads('SELECT key, writetime(listed) AS written FROM fulcrum_keys
 /** Deletes an index entry at its observed timestamp, so a key that was re-indexed in the meantime survives. */
 const UNLIST = reads('DELETE FROM fulcrum_keys USING TIMESTAMP ? WHERE bucket = ? AND key = ?');
 
-const KEYS_TOGETHER = 256;
+const KEYS_PER_BATCH = 256;
 /** Minimum age at which an entry may be deleted. Clients cache younger entries and would not insert them again. */
 const SETTLED_MS = LISTED_FOR_MS + OPERATION_LIFETIME_MS;
 /**
@@ -28,7 +28,7 @@ export async function sweepBuckets(session: MaintenanceSession, buckets: number)
   const settled = ((await session.nowMs()) - SETTLED_MS) * 1_000;
   for (let bucket = 0; bucket < buckets; bucket += 1) {
     for (let after = ''; ;) {
-      const rows = await session.all(LISTED, [bucket, after, KEYS_TOGETHER]).catch((error: unknown) => {
+      const rows = await session.all(LISTED, [bucket, after, KEYS_PER_BATCH]).catch((error: unknown) => {
         throw explainTombstones(error);
       });
       const old = rows.filter(
@@ -42,9 +42,9 @@ export async function sweepBuckets(session: MaintenanceSession, buckets: number)
       );
       const gone = old.filter(({ key }) => !live.has(key as string));
       await session.batches(UNLIST, [gone.map(({ key, written }) => [written, bucket, key])]);
-      session.parts.tell({ phase: 'examining', done: (swept.examined += rows.length), unit: 'keys' });
+      session.deps.onProgress({ phase: 'examining', done: (swept.examined += rows.length), unit: 'keys' });
       swept.removed += gone.length;
-      if (rows.length < KEYS_TOGETHER) break;
+      if (rows.length < KEYS_PER_BATCH) break;
       after = rows.at(-1)!['key'] as string;
     }
   }

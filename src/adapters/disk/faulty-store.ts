@@ -7,7 +7,7 @@ const HEALTHY: DiskFault = { stalled: false, writeDelayMs: 0 };
 interface Held {
   /** When to pass the write to the real store, on the monotonic clock. */
   readonly dueMs: number;
-  readonly hand: () => void;
+  readonly deliver: () => void;
 }
 
 /**
@@ -56,7 +56,7 @@ export class FaultyStore implements LoggedStore {
   readonly read: Store['read'] = (...asked) => this.real.read(...asked);
   readonly range: Store['range'] = (...asked) => this.real.range(...asked);
   readonly scan: Store['scan'] = (...asked) => this.real.scan(...asked);
-  readonly notes: Store['notes'] = (...asked) => this.real.notes(...asked);
+  readonly metadata: Store['metadata'] = (...asked) => this.real.metadata(...asked);
   readonly expiring: Store['expiring'] = (...asked) => this.real.expiring(...asked);
 
   /** Flushes the delayed writes, as a graceful shutdown must. */
@@ -65,11 +65,11 @@ export class FaultyStore implements LoggedStore {
     return this.real.close();
   }
 
-  #hold(hand: () => void): void {
+  #hold(deliver: () => void): void {
     const { stalled, writeDelayMs } = this.#fault;
-    if (!stalled && writeDelayMs === 0 && this.#held.length === 0) hand();
+    if (!stalled && writeDelayMs === 0 && this.#held.length === 0) deliver();
     else {
-      this.#held.push({ dueMs: this.clock.monotonicMs() + writeDelayMs, hand });
+      this.#held.push({ dueMs: this.clock.monotonicMs() + writeDelayMs, deliver });
       this.#release();
     }
   }
@@ -79,7 +79,8 @@ export class FaultyStore implements LoggedStore {
     const { stalled, writeDelayMs } = this.#fault;
     if (stalled) return;
     const nowMs = this.clock.monotonicMs();
-    while (this.#held.length > 0 && (writeDelayMs === 0 || this.#held[0]!.dueMs <= nowMs)) this.#held.shift()!.hand();
+    while (this.#held.length > 0 && (writeDelayMs === 0 || this.#held[0]!.dueMs <= nowMs))
+      this.#held.shift()!.deliver();
     const next = this.#held[0];
     if (next === undefined || this.#waiting) return;
     this.#waiting = true;

@@ -72,9 +72,9 @@ export class LevelCompactor {
   }
 
   /** Records a write to the store. The compactor does no work while the store is unchanged. */
-  changed({ records, notes }: StoreBatch): void {
+  changed({ records, metadata }: StoreBatch): void {
     // Even an idle node keeps rewriting its repair watermarks and its checkpoint.
-    this.#hasChanged ||= records.length > 0 || notes.some(({ space }) => space !== 'meta' && space !== 'log');
+    this.#hasChanged ||= records.length > 0 || metadata.some(({ space }) => space !== 'meta' && space !== 'log');
     for (const { record } of records) if (record === null || record.state?.hasValue === false) this.#deletions += 1;
   }
 

@@ -20,7 +20,7 @@ export const RECORDS_END = 's';
 /** Key prefix of the expiry index, followed by the zero-padded expiry time and the key. */
 export const EXPIRY_PREFIX = 'e';
 /** Key prefix of metadata entries, followed by the namespace index and the name. */
-export const NOTE_PREFIX = 'n';
+export const METADATA_ENTRY_PREFIX = 'n';
 /** Key prefix of the list of value files. It sorts beside the metadata, which every checkpoint writes too. */
 export const VALUE_FILE_PREFIX = 'o';
 const METADATA_PREFIX = 'm';

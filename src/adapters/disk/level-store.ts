@@ -23,7 +23,7 @@ import {
   expiryKey,
   parseExpiryKey,
   EXPIRY_PREFIX,
-  NOTE_PREFIX,
+  METADATA_ENTRY_PREFIX,
   openLevelDatabase,
   RECORD_PREFIX,
   RECORDS_END,
@@ -49,8 +49,8 @@ export interface LevelStoreOptions extends LevelTuning {
   /** Enables background compaction. */
   readonly compaction?: CompactionOptions | undefined;
   /**
-   * Returns whether the store may start to use value files; a store that has some keeps using them. `remove` moves their
-   * records back into LevelDB while the store opens.
+   * Returns whether the store may start to use value files; a store that has some keeps using them. `remove` moves
+   * their records back into LevelDB while the store opens.
    */
   readonly valueFiles?: (() => boolean) | 'remove' | undefined;
 }
@@ -150,14 +150,14 @@ class LevelStore implements Store {
     this.#answer(this.#readPage(bounds, limit, SCAN_BYTES_MAX, decodeRecord), done, NO_RECORDS);
   }
 
-  notes(
+  metadata(
     space: MetadataSpace,
     prefix: string,
     after: string,
     limit: number,
     done: Done<readonly MetadataEntry[]>,
   ): void {
-    this.#answer(this.#listNotes(space, prefix, after, limit), done, []);
+    this.#answer(this.#listMetadata(space, prefix, after, limit), done, []);
   }
 
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
@@ -256,11 +256,11 @@ class LevelStore implements Store {
     return { entries: keys.map((key, at): StoreEntry => ({ key, record: decodeAt(key, stored[at]!, decode) })), more };
   }
 
-  async #listNotes(space: MetadataSpace, prefix: string, after: string, limit: number): Promise<MetadataEntry[]> {
+  async #listMetadata(space: MetadataSpace, prefix: string, after: string, limit: number): Promise<MetadataEntry[]> {
     if (this.#closing !== undefined) throw closedFailure();
-    const first = noteKey(space, '');
-    const from = after === '' ? { gte: noteKey(space, prefix) } : { gt: noteKey(space, after) };
-    const found = await this.#database.iterator({ ...from, lt: endOfPrefix(noteKey(space, prefix)), limit }).all();
+    const first = metadataKey(space, '');
+    const from = after === '' ? { gte: metadataKey(space, prefix) } : { gt: metadataKey(space, after) };
+    const found = await this.#database.iterator({ ...from, lt: endOfPrefix(metadataKey(space, prefix)), limit }).all();
     return found.map(([name, bytes]): MetadataEntry => ({ name: name.slice(first.length), bytes }));
   }
 
@@ -286,7 +286,7 @@ const NOTHING = new Uint8Array(0);
  * Converts a batch to LevelDB changes, each valid until the next is requested. An expiry index entry is written
  * atomically with its record.
  */
-function* changesOf({ records, notes }: StoreBatch, values: ValueFiles | undefined): Generator<LevelChange> {
+function* changesOf({ records, metadata }: StoreBatch, values: ValueFiles | undefined): Generator<LevelChange> {
   for (const { key, record } of records) {
     const value = record === null ? null : recordCodec.encode(record);
     if (values === undefined || value === null || !hasLargeValue(record)) yield { key: RECORD_PREFIX + key, value };
@@ -294,11 +294,11 @@ function* changesOf({ records, notes }: StoreBatch, values: ValueFiles | undefin
     const expiresAt = record?.state?.expiresAt ?? 0;
     if (expiresAt > 0) yield { key: expiryKey({ key, expiresAt }), value: NOTHING };
   }
-  for (const { space, name, bytes } of notes) yield { key: noteKey(space, name), value: bytes };
+  for (const { space, name, bytes } of metadata) yield { key: metadataKey(space, name), value: bytes };
 }
 
-function noteKey(space: MetadataSpace, name: string): string {
-  return `${NOTE_PREFIX}${METADATA_SPACES.indexOf(space)}${name}`;
+function metadataKey(space: MetadataSpace, name: string): string {
+  return `${METADATA_ENTRY_PREFIX}${METADATA_SPACES.indexOf(space)}${name}`;
 }
 
 function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {

@@ -33,9 +33,9 @@ const side = group<ConflictSide>({
   valueBytes: uint(),
 });
 
-type NoteMessage = ({ readonly kind: 'hint' } & StoredHint) | ({ readonly kind: 'conflict' } & Conflict);
+type MetadataMessage = ({ readonly kind: 'hint' } & StoredHint) | ({ readonly kind: 'conflict' } & Conflict);
 
-const notes = messageCodec<NoteMessage>({
+const codec = messageCodec<MetadataMessage>({
   hint: { target: node, key: keyField, ballot: ballotField, state: stateField, storedAtMs: uint() },
   conflict: {
     key: keyField,
@@ -47,16 +47,19 @@ const notes = messageCodec<NoteMessage>({
   },
 });
 
-export const noteCodec: MetadataCodec = {
-  packHint: (hint) => notes.pack({ kind: 'hint', ...hint }),
+export const metadataCodec: MetadataCodec = {
+  packHint: (hint) => codec.pack({ kind: 'hint', ...hint }),
   unpackHint: (bytes) => unpacked(bytes, 'hint'),
-  packConflict: (conflict) => notes.pack({ kind: 'conflict', ...conflict }),
+  packConflict: (conflict) => codec.pack({ kind: 'conflict', ...conflict }),
   unpackConflict: (bytes) => unpacked(bytes, 'conflict'),
 };
 
-function unpacked<K extends NoteMessage['kind']>(bytes: Uint8Array, kind: K): Extract<NoteMessage, { kind: K }> {
+function unpacked<K extends MetadataMessage['kind']>(
+  bytes: Uint8Array,
+  kind: K,
+): Extract<MetadataMessage, { kind: K }> {
   // Copy the bytes, because the store owns them and the decoded entry keeps references.
-  const note = notes.unpack(bytes.slice());
-  if (note.kind !== kind) throw new CodecError(`expected a stored ${kind}, found a ${note.kind}`);
-  return note as Extract<NoteMessage, { kind: K }>;
+  const entry = codec.unpack(bytes.slice());
+  if (entry.kind !== kind) throw new CodecError(`expected a stored ${kind}, found a ${entry.kind}`);
+  return entry as Extract<MetadataMessage, { kind: K }>;
 }

@@ -30,12 +30,12 @@ export class AuthGuard {
   constructor(private readonly access: Access) {}
 
   identify(call: Pick<Call, 'metadata' | 'getAuthContext'>): Identity | CallStatus {
-    const said = call.metadata.get('authorization')[0]?.toString();
+    const header = call.metadata.get('authorization')[0]?.toString();
     const { CN } = call.getAuthContext().sslPeerCertificate?.subject ?? {};
     const who = this.access.identify({
       // Treat a malformed authorization header as an invalid token. Falling back to the TLS certificate could give the
       // caller a gateway's permissions.
-      token: said === undefined || BEARER.test(said) ? said?.replace(BEARER, '') : '',
+      token: header === undefined || BEARER.test(header) ? header?.replace(BEARER, '') : '',
       certificate: typeof CN === 'string' ? CN : undefined,
     });
     return 'code' in who ? refusal(who.code, who.message) : who;
@@ -50,7 +50,7 @@ export class AuthGuard {
   /** Restricts the handlers to administrators. Calls `said` for each authorized request, for auditing. */
   forAdmins(
     handlers: Readonly<Record<string, UntypedHandleCall>>,
-    said: (method: string, who: Identity, request: unknown) => void = () => undefined,
+    audit: (method: string, who: Identity, request: unknown) => void = () => undefined,
   ): Record<string, UntypedHandleCall> {
     return Object.fromEntries(
       Object.entries(handlers).map(([method, handle]) => {
@@ -58,7 +58,7 @@ export class AuthGuard {
           const who = this.identify(call);
           const why = 'details' in who ? who : this.#lacks(who, 'admin');
           if (why === undefined) {
-            said(method, who as Identity, call.request);
+            audit(method, who as Identity, call.request);
             if (answer === undefined) this.watch(call, () => this.#recheck(call, who as Identity));
             (handle as (call: Call, answer?: sendUnaryData<object>) => void)(call, answer);
           } else if (answer === undefined) call.emit('error', why);
@@ -72,14 +72,14 @@ export class AuthGuard {
   /**
    * Registers a callback that rechecks a stream's permissions whenever the user list changes, until the stream closes.
    */
-  watch(call: Pick<Call, 'once'>, look: () => void): void {
-    this.#open.set(call, look);
+  watch(call: Pick<Call, 'once'>, recheck: () => void): void {
+    this.#open.set(call, recheck);
     for (const event of ['close', 'cancelled', 'finish'] as const) call.once(event, () => this.#open.delete(call));
   }
 
   /** Rechecks the permissions of all open streams. */
   usersChanged(): void {
-    for (const look of [...this.#open.values()]) look();
+    for (const recheck of [...this.#open.values()]) recheck();
   }
 
   #recheck(call: Call, who: Identity): void {

@@ -11,7 +11,7 @@ interface DialOptions {
   /** The server's host:port. */
   readonly address: string;
   /** Defaults to plaintext. */
-  readonly dialling?: Dialer | undefined;
+  readonly dialer?: Dialer | undefined;
   readonly path: string;
   /** The highest wire version to offer. Defaults to the highest supported. */
   readonly wireVersion?: number | undefined;
@@ -40,7 +40,7 @@ export class ClientStreams {
   constructor(options: DialOptions) {
     this.#options = options;
     const hellos = [options.hello(false), options.hello(true)] as const;
-    this.#session = new GrpcClientSession(options.address, (options.dialling ?? PLAIN)(options.address));
+    this.#session = new GrpcClientSession(options.address, (options.dialer ?? PLAIN)(options.address));
     this.#session.onDrain(() => {
       if (!this.#isClosed) options.draining?.();
     });

@@ -16,10 +16,10 @@ export class FrameStream {
   #queuedFrames = 0;
   #isBackedUp = false;
 
-  /** @param onRoom - called when a backed-up stream has drained */
+  /** @param onDrain - called when a backed-up stream has drained */
   constructor(
     private readonly duplex: FrameDuplex,
-    private readonly onRoom: () => void,
+    private readonly onDrain: () => void,
   ) {}
 
   get queuedBytes(): number {
@@ -45,7 +45,7 @@ export class FrameStream {
     this.#queuedFrames -= 1;
     if (!this.#isBackedUp || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH / 2) return;
     this.#isBackedUp = false;
-    this.onRoom();
+    this.onDrain();
   }
 }
 

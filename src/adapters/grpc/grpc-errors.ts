@@ -73,10 +73,10 @@ export function refusal(code: ErrorCode, reason: string): CallStatus {
 
 /** Decodes an error sent with {@link statusOf}. Returns undefined if the error came from gRPC rather than a node. */
 export function answeredError(error: CallEnd): FulcrumError | undefined {
-  const said = (name: string): unknown => error.trailers[`fulcrum-${name}`];
-  const code = ERROR_CODES.find((one) => one === said('code'));
+  const trailer = (name: string): unknown => error.trailers[`fulcrum-${name}`];
+  const code = ERROR_CODES.find((one) => one === trailer('code'));
   if (code === undefined) return undefined;
-  const [definite, retryable] = [said('definite') === 'true', said('retryable') === 'true'];
+  const [definite, retryable] = [trailer('definite') === 'true', trailer('retryable') === 'true'];
   return new FulcrumError({ code, message: error.details, definite, retryable }, { cause: error });
 }
 
@@ -110,9 +110,9 @@ export function fromGrpc(error: unknown, address: string, definite: boolean): Fu
 /** Returns the error's message, with an explanation added for TLS failures. */
 export function describeGrpcError(error: unknown): string {
   const { details } = error as Partial<ServiceError>;
-  const said = (details ?? messageOf(error)).replaceAll(/\s+/g, ' ').replace(/\.? Resolution note: ?\.?$/, '');
-  const problem = tlsProblem(said);
-  return problem === undefined ? said : `${problem} (${said})`;
+  const trailer = (details ?? messageOf(error)).replaceAll(/\s+/g, ' ').replace(/\.? Resolution note: ?\.?$/, '');
+  const problem = tlsProblem(trailer);
+  return problem === undefined ? trailer : `${problem} (${trailer})`;
 }
 
 function codeOf(code: status | undefined, error: unknown): ErrorCode {

@@ -22,7 +22,7 @@ import { createDialer, type Dialer } from './tls.js';
 interface GrpcLinksOptions {
   readonly cluster: string;
   readonly process: ProcessId;
-  readonly edition: SoftwareVersion;
+  readonly software: SoftwareVersion;
   readonly epochs: () => Epochs;
   /** Returns this node's current view of the membership. */
   readonly members: () => Membership;
@@ -40,14 +40,14 @@ interface GrpcLinksOptions {
 export class GrpcLinks implements PeerTransport {
   readonly #options: GrpcLinksOptions;
   readonly #addresses = new Map<string, string>();
-  readonly #dialling: Dialer;
+  readonly #dialer: Dialer;
   readonly #inbound: InboundLinks;
   #outbound = new Map<string, OutboundLink>();
   #receiver: LinkReceiver | undefined;
 
   constructor(options: GrpcLinksOptions) {
     this.#options = options;
-    this.#dialling = createDialer({ tls: options.tls });
+    this.#dialer = createDialer({ tls: options.tls });
     this.#inbound = new InboundLinks({
       ...options,
       isPeer: (node) => this.#addresses.has(node),
@@ -71,7 +71,7 @@ export class GrpcLinks implements PeerTransport {
     const links = to.map((peer) => this.#outbound.get(peer)).filter((link) => link?.isUp === true);
     if (links.length === 0) return;
     // The peers share one encoding, so it must suit the oldest of them.
-    const wireVersion = Math.min(...links.map((link) => link!.edition.wireVersion));
+    const wireVersion = Math.min(...links.map((link) => link!.software.wireVersion));
     const bytes = encodeRequestFrame(frame, this.#receiver!.position(), wireVersion);
     if (bytes.length > FRAME_BYTES_LIMIT) {
       // Discard an oversized frame. The peer would respond by closing the connection, losing all other frames in
@@ -91,7 +91,7 @@ export class GrpcLinks implements PeerTransport {
     this.#outbound.get(peer)?.reset();
   }
 
-  know(members: Readonly<{ [node: string]: MemberAddress }>): void {
+  setPeers(members: Readonly<{ [node: string]: MemberAddress }>): void {
     const { process } = this.#options;
     const dial = this.#options.dial();
     for (const [peer, link] of this.#outbound) {
@@ -111,7 +111,7 @@ export class GrpcLinks implements PeerTransport {
   }
 
   wireVersion(peer: string): number {
-    return this.#outbound.get(peer)?.edition.wireVersion ?? WIRE_VERSION_MIN;
+    return this.#outbound.get(peer)?.software.wireVersion ?? WIRE_VERSION_MIN;
   }
 
   /** Maps each peer that rejects this node's connection to the reason it gave. */
@@ -124,13 +124,14 @@ export class GrpcLinks implements PeerTransport {
    * Reports the wire version that all nodes support, which gates features during a rolling upgrade. A peer that has not
    * responded counts as the minimum version.
    */
-  get editions(): ClusterVersions {
-    const { edition } = this.#options;
-    const peers = [...this.#outbound].map(([peer, link]) => [peer, link.edition] as const);
-    const spoken = peers.map(([, { wireVersion }]) => wireVersion);
+  get versions(): ClusterVersions {
+    const { software } = this.#options;
+    const peers = [...this.#outbound].map(([peer, link]) => [peer, link.software] as const);
+    const wireVersions = peers.map(([, { wireVersion }]) => wireVersion);
     return {
-      ...edition,
-      commonWireVersion: this.#receiver === undefined ? WIRE_VERSION_MIN : Math.min(edition.wireVersion, ...spoken),
+      ...software,
+      commonWireVersion:
+        this.#receiver === undefined ? WIRE_VERSION_MIN : Math.min(software.wireVersion, ...wireVersions),
       peerReleases: Object.fromEntries(peers.map(([peer, { release }]) => [peer, release])),
     };
   }
@@ -161,7 +162,7 @@ export class GrpcLinks implements PeerTransport {
       members: members(),
       log: receiver.log,
     });
-    const about = { peer, address, dialling: this.#dialling, wireVersion: this.#options.edition.wireVersion };
+    const about = { peer, address, dialer: this.#dialer, wireVersion: this.#options.software.wireVersion };
     const link = new OutboundLink({ ...about, secret, identity, receiver, clock, random, log });
     this.#outbound.set(peer, link);
     link.start();

@@ -22,23 +22,23 @@ import {
 import { createDialer, type Dialer } from './tls.js';
 
 export class GrpcPipeTransport implements PipeTransport {
-  readonly #dialling: Dialer;
+  readonly #dialer: Dialer;
   #pipes = 0;
 
   /** Without `credentials`, connections are plaintext. */
   constructor(credentials?: Credentials) {
-    this.#dialling = createDialer(credentials);
+    this.#dialer = createDialer(credentials);
   }
 
   open(address: string, client: ProcessId, events: PipeEvents): Pipe {
     this.#pipes += 1;
-    return new GrpcPipe({ address, dialling: this.#dialling, client, pipe: this.#pipes, events });
+    return new GrpcPipe({ address, dialer: this.#dialer, client, pipe: this.#pipes, events });
   }
 }
 
 interface PipeOptions {
   readonly address: string;
-  readonly dialling: Dialer;
+  readonly dialer: Dialer;
   readonly client: ProcessId;
   readonly pipe: number;
   readonly events: PipeEvents;
@@ -49,11 +49,11 @@ class GrpcPipe implements Pipe {
   readonly #streams: ClientStreams;
   #isOpen = false;
 
-  constructor({ address, dialling, client, pipe, events }: PipeOptions) {
+  constructor({ address, dialer, client, pipe, events }: PipeOptions) {
     this.#events = events;
     this.#streams = new ClientStreams({
       address,
-      dialling,
+      dialer,
       path: PIPE_PATH,
       hello: (bulk) => encodeClientHello({ client, pipe, bulk }),
       received: (frame) => {
@@ -106,7 +106,7 @@ class GrpcPipe implements Pipe {
 
   #received(bytes: Buffer): void {
     const frame = decodeNodeFrame(bytes);
-    if (frame.kind === 'hello') return this.#greeted(frame.hello);
+    if (frame.kind === 'hello') return this.#onHandshake(frame.hello);
     if (!this.#isOpen) throw new CodecError('the node sent replies before its handshake');
     if (frame.kind === 'replies') this.#events.replied(frame.replies, frame.clock);
     else if (frame.ids[0] === PROGRESS_ECHO_ID) this.#events.progressed?.();
@@ -116,7 +116,7 @@ class GrpcPipe implements Pipe {
    * Handles a node's handshake message. The first one marks the connection as open; later ones update the client's
    * cluster information.
    */
-  #greeted(hello: Hello): void {
+  #onHandshake(hello: Hello): void {
     if (this.#isOpen) return this.#events.changed(hello);
     this.#isOpen = true;
     this.#events.opened(hello);

@@ -19,7 +19,7 @@ interface InboundLinksOptions {
   readonly process: ProcessId;
   readonly epochs: () => Epochs;
   readonly members: () => Membership;
-  readonly edition: SoftwareVersion;
+  readonly software: SoftwareVersion;
   readonly isPeer: (node: string) => boolean;
   /** The cluster secret that callers must prove they know. Undefined if certificates authenticate them. */
   readonly secret: Uint8Array | undefined;
@@ -60,10 +60,10 @@ export class InboundLinks {
         if (frame.kind !== 'hello') return link?.asked(frame.position, frame.frame);
         const reason = certificateProblem(frame.hello.process.node, call);
         if (reason !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason });
-        link = this.#greet(frame.hello, served, agreedWireVersion(call, this.options.edition.wireVersion));
+        link = this.#acceptHandshake(frame.hello, served, agreedWireVersion(call, this.options.software.wireVersion));
       },
       progressed: () => link?.reportProgress(),
-      hasRoom: () => link?.resume(),
+      drained: () => link?.resume(),
       closed: (reason) => {
         this.#calls.delete(served);
         link?.close(reason);
@@ -77,7 +77,7 @@ export class InboundLinks {
     for (const call of [...this.#calls]) call.shutDown();
   }
 
-  #greet(hello: LinkHello, call: ServerStream, wireVersion: number): InboundLink | undefined {
+  #acceptHandshake(hello: LinkHello, call: ServerStream, wireVersion: number): InboundLink | undefined {
     // Validate the caller's handshake only after this node has started, because until then it does not know its peers.
     const problem = this.#receiver === undefined ? undefined : this.#problemWith(hello, wireVersion);
     const isTaken = problem === undefined && this.#receiver?.met(hello) === true;
@@ -92,8 +92,8 @@ export class InboundLinks {
     link.attach(call, hello.bulk);
     const { cluster, process, epochs, members } = this.options;
     const identity = { cluster, process, epochs: epochs(), members: members(), log: this.#receiver.log };
-    const edition = { ...this.options.edition, wireVersion };
-    call.send(encodeLinkHello({ ...identity, to: hello.process.node, link: hello.link, bulk: hello.bulk, edition }));
+    const software = { ...this.options.software, wireVersion };
+    call.send(encodeLinkHello({ ...identity, to: hello.process.node, link: hello.link, bulk: hello.bulk, software }));
     return link;
   }
 

@@ -19,7 +19,7 @@ export type LinkIdentity = Pick<LinkHello, 'cluster' | 'process' | 'epochs' | 'm
 export interface LinkConnectionOptions {
   readonly peer: string;
   readonly address: string;
-  readonly dialling: Dialer;
+  readonly dialer: Dialer;
   /** The cluster secret for mutual authentication. Undefined if certificates are used. */
   readonly secret: Uint8Array | undefined;
   /** The highest wire version that this node supports. */
@@ -36,7 +36,7 @@ export interface LinkConnectionEvents {
   /** Called once when the connection ends or cannot be opened, unless `close` ended it. */
   failed(connection: LinkConnection, reason: string, error?: FulcrumError): void;
   /** Reports a DNS problem or a timeout that an operator should know about. */
-  hindered(problem: string): void;
+  connectProblem(problem: string): void;
 }
 
 export class LinkConnection {
@@ -46,7 +46,7 @@ export class LinkConnection {
   readonly #events: LinkConnectionEvents;
   #streams: ClientStreams | undefined;
   #timer: Timer | undefined;
-  #isGreeted = false;
+  #hasHandshake = false;
   #isDraining = false;
   #isClosed = false;
 
@@ -61,7 +61,7 @@ export class LinkConnection {
       return;
     }
     this.#timer = options.clock.setTimer(CONNECT_TIMEOUT_MS, () =>
-      events.hindered(`the DNS look-up of ${host} is taking more than ${CONNECT_TIMEOUT_MS} ms`),
+      events.connectProblem(`the DNS look-up of ${host} is taking more than ${CONNECT_TIMEOUT_MS} ms`),
     );
     lookup.then(
       () => this.#connect(link),
@@ -85,15 +85,15 @@ export class LinkConnection {
 
   #connect(link: number): void {
     if (this.#isClosed) return;
-    const { address, clock, identity, peer, dialling, secret, wireVersion } = this.#options;
+    const { address, clock, identity, peer, dialer, secret, wireVersion } = this.#options;
     this.#timer?.cancel();
     this.#streams = new ClientStreams({
       address,
-      dialling,
+      dialer,
       path: LINK_PATH,
       secret,
       wireVersion,
-      hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, edition: UNKNOWN_SOFTWARE_VERSION }),
+      hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, software: UNKNOWN_SOFTWARE_VERSION }),
       received: (frame) => this.#received(frame),
       progressed: () => this.#progressed(),
       draining: () => {
@@ -113,7 +113,7 @@ export class LinkConnection {
   #giveUp(reason: string): void {
     if (this.#isClosed) return;
     this.close();
-    this.#events.hindered(reason);
+    this.#events.connectProblem(reason);
     this.#events.failed(this, reason);
   }
 
@@ -127,7 +127,7 @@ export class LinkConnection {
     this.#check(frame.hello);
     if (this.hello !== undefined) return;
     // The connection has two streams and frames can use either, so wait for the peer's handshake on both.
-    if (!this.#isGreeted) return void (this.#isGreeted = true);
+    if (!this.#hasHandshake) return void (this.#hasHandshake = true);
     this.#timer?.cancel();
     this.hello = frame.hello;
     this.#events.opened(this, frame.hello);

@@ -39,7 +39,7 @@ export class OutboundLink {
   readonly #warnings = new Set<string>();
   #refusal: string | undefined;
   /** The peer's release and the negotiated wire version, from the last handshake. */
-  edition = UNKNOWN_SOFTWARE_VERSION;
+  software = UNKNOWN_SOFTWARE_VERSION;
 
   constructor(options: OutboundLinkOptions) {
     this.#options = options;
@@ -94,7 +94,7 @@ export class OutboundLink {
       if (connection === this.#current) this.#dial();
     },
     failed: (connection, reason, error) => this.#failed(connection, reason, error),
-    hindered: (problem) => this.#warnOnce(problem, problem),
+    connectProblem: (problem) => this.#warnOnce(problem, problem),
   };
 
   #dial(): void {
@@ -120,7 +120,7 @@ export class OutboundLink {
     this.#failures = 0;
     this.#warnings.clear();
     this.#refusal = undefined;
-    this.edition = hello.edition;
+    this.software = hello.software;
     if (!isSameProcess) return receiver.up(hello);
     log.info({ peer, address: this.#address }, 'Moved the link to a new connection after GOAWAY');
     this.#closeWhenAnswered(old, receiver.outstanding(peer));
@@ -136,23 +136,23 @@ export class OutboundLink {
   }
 
   #failed(connection: LinkConnection, reason: string, error: FulcrumError | undefined): void {
-    const { peer, log, clock, dialling } = this.#options;
+    const { peer, log, clock, dialer } = this.#options;
     const retired = this.#retired.get(connection);
     retired?.timer.cancel();
     this.#retired.delete(connection);
     if (retired?.isAwaited() === false) return;
-    if (error !== undefined) this.#noteRefusal(error);
+    if (error !== undefined) this.#recordRefusal(error);
     // If only the replacement failed, the draining connection stays in use.
     if (connection === this.#next) this.#next = undefined;
     else this.#drop(reason);
     const backoffMs = this.#nextBackoffMs();
     log.debug({ peer, address: this.#address, reason, backoffMs }, 'The peer link is down; reconnecting');
-    const problem = (dialling === PLAIN ? undefined : tlsProblem(reason)) ?? this.#refusal;
+    const problem = (dialer === PLAIN ? undefined : tlsProblem(reason)) ?? this.#refusal;
     if (problem !== undefined) this.#warnOnce(problem, reason);
     if (this.#isStarted) this.#backoff = clock.setTimer(backoffMs, () => this.#dial());
   }
 
-  #noteRefusal({ code, cause }: FulcrumError): void {
+  #recordRefusal({ code, cause }: FulcrumError): void {
     const isRefused = code === 'INVALID_ARGUMENT' || code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED';
     this.#refusal = isRefused ? describeGrpcError(cause) : undefined;
   }

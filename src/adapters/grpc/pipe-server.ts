@@ -30,7 +30,7 @@ import { ServerStream, type ServerStreamEvents } from './server-stream.js';
 interface PipeServerOptions extends ReplyQueueDeps {
   readonly kv: Kv;
   readonly hello: () => Hello;
-  readonly editions: () => SoftwareVersion;
+  readonly versions: () => SoftwareVersion;
   readonly guard: AuthGuard;
   readonly clock: Clock;
   readonly log: RateLimitedLog;
@@ -61,7 +61,7 @@ export class PipeServer {
       progressed: () => {
         if (session !== undefined) served.send(encodeEcho(UPLOAD_PROGRESS));
       },
-      hasRoom: () => session?.resume(),
+      drained: () => session?.resume(),
       closed: (reason) => {
         this.#calls.delete(served);
         session?.close(reason);
@@ -86,7 +86,7 @@ export class PipeServer {
   }
 
   #agreed(call: FrameCall): number {
-    return agreedWireVersion(call, this.options.editions().wireVersion);
+    return agreedWireVersion(call, this.options.versions().wireVersion);
   }
 
   /**
@@ -248,14 +248,14 @@ class ServedPipe {
   }
 
   /**
-   * Queues a reply to the client. `isAtOnce` marks a reply computed synchronously, which is flushed early because the
-   * other replies of the same batch are probably ready too.
+   * Queues a reply to the client. `isImmediate` marks a reply computed synchronously, which is flushed early because
+   * the other replies of the same batch are probably ready too.
    */
-  #reply(id: number, reply: Reply, isAtOnce = false): void {
+  #reply(id: number, reply: Reply, isImmediate = false): void {
     if (this.#isClosed) return;
     const queue = isLargeReply(reply) ? (this.#bulk ?? this.#small) : (this.#small ?? this.#bulk);
     queue?.add(id, reply);
-    queue?.flushLater(isAtOnce);
+    queue?.flushLater(isImmediate);
   }
 
   get #isBackedUp(): boolean {

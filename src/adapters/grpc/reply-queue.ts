@@ -22,15 +22,15 @@ export interface ReplyQueueDeps {
 
 export class ReplyQueue {
   readonly call: ServerStream;
-  readonly #parts: ReplyQueueDeps;
+  readonly #deps: ReplyQueueDeps;
   readonly #onFlushed: () => void;
   #waiting: PipeReply[] = [];
   #waitingBytes = 0;
   #isScheduled = false;
 
-  constructor(call: ServerStream, parts: ReplyQueueDeps, onFlushed: () => void) {
+  constructor(call: ServerStream, deps: ReplyQueueDeps, onFlushed: () => void) {
     this.call = call;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#onFlushed = onFlushed;
   }
 
@@ -44,19 +44,20 @@ export class ReplyQueue {
    */
   add(id: number, given: Reply): void {
     const isRead = given.kind === 'value' || given.kind === 'keys' || given.kind === 'page';
-    const isLetGo = isRead && !this.#parts.unread.hasRoomFor(this.call.remote);
-    const reply: Reply = isLetGo ? { kind: 'error', error: REPLY_DROPPED } : given;
+    const shouldDrop = isRead && !this.#deps.unread.hasCapacityFor(this.call.remote);
+    const reply: Reply = shouldDrop ? { kind: 'error', error: REPLY_DROPPED } : given;
     this.#waiting.push({ id, reply });
     this.#count(replyBytes(reply));
   }
 
   /**
-   * Schedules a flush: after the current socket read if `isAtOnce`, otherwise at the end of the event loop iteration.
+   * Schedules a flush: after the current socket read if `isImmediate`, otherwise at the end of the event loop
+   * iteration.
    */
-  flushLater(isAtOnce: boolean): void {
+  flushLater(isImmediate: boolean): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#parts.turns[isAtOnce ? 'afterReading' : 'atEnd'](this.call.remote, () => {
+    this.#deps.turns[isImmediate ? 'afterReading' : 'atEnd'](this.call.remote, () => {
       this.#isScheduled = false;
       this.flush();
       this.#onFlushed();
@@ -82,13 +83,13 @@ export class ReplyQueue {
     const to = isAll ? this.#waiting.length : partEnd(this.#waiting, from, itemBytes);
     const part = from === 0 && to === this.#waiting.length ? this.#waiting : this.#waiting.slice(from, to);
     this.#count(-(isAll ? this.#waitingBytes : part.reduce((sum, item) => sum + itemBytes(item), 0)));
-    this.call.send(encodeReplies(part, this.#parts.now()));
+    this.call.send(encodeReplies(part, this.#deps.now()));
     return to;
   }
 
   #count(bytes: number): void {
     this.#waitingBytes += bytes;
-    this.#parts.unread.count(this.call.remote, bytes);
+    this.#deps.unread.count(this.call.remote, bytes);
   }
 }
 
@@ -116,7 +117,7 @@ export class UnreadReplies {
     this.#bytesMax = UNREAD_BYTES_MAX * memoryScale;
   }
 
-  hasRoomFor(connection: string): boolean {
+  hasCapacityFor(connection: string): boolean {
     // Fast path: if even a connection that held all the bytes would be admitted, skip the lookup.
     if (mayTakeMore(this.#bytes, this.#bytes, this.#bytesMax)) return true;
     return mayTakeMore(this.#held.get(connection)?.bytes ?? 0, this.#bytes, this.#bytesMax);

@@ -41,10 +41,10 @@ class ReloadingCertificateProvider implements experimental.CertificateProvider {
     this.#remove(listener);
   }
 
-  #add(listener: unknown, tell: (now: Pem) => void): void {
-    this.#listeners.set(listener, tell);
+  #add(listener: unknown, notify: (now: Pem) => void): void {
+    this.#listeners.set(listener, notify);
     // Defer the first update until the server has registered all its listeners.
-    queueMicrotask(() => tell(this.#last));
+    queueMicrotask(() => notify(this.#last));
     this.#timer ??= setInterval(() => this.#poll(), POLL_MS).unref();
   }
 
@@ -59,6 +59,6 @@ class ReloadingCertificateProvider implements experimental.CertificateProvider {
     const now = pemNow(this.#tls);
     if (samePem(this.#last, now)) return;
     this.#last = now;
-    for (const tell of this.#listeners.values()) tell(now);
+    for (const notify of this.#listeners.values()) notify(now);
   }
 }

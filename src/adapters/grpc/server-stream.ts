@@ -15,7 +15,7 @@ export interface ServerStreamEvents {
   /** Called repeatedly while a slow frame arrives. The sender cannot see that progress unless the server reports it. */
   progressed(): void;
   /** Called when a backed-up stream has drained. */
-  hasRoom(): void;
+  drained(): void;
   /** Called once when the stream closes. */
   closed(reason: string): void;
 }
@@ -61,7 +61,7 @@ export class ServerStream {
         }),
     });
     this.#stream = new FrameStream(this.#messages, () => {
-      if (!this.#isClosed) this.#events.hasRoom();
+      if (!this.#isClosed) this.#events.drained();
     });
     call.on('cancelled', () => {
       this.#closed('the connection is gone');

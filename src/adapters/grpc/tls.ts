@@ -39,11 +39,11 @@ export const PLAIN: Dialer = () => INSECURE;
  * Returns connection settings for the credentials (plaintext without `tls`). Certificates are reparsed only on change.
  */
 export function createDialer({ tls, token }: Credentials = {}): Dialer {
-  const dialling = tls === undefined ? PLAIN : securely(tls);
-  if (token === undefined) return dialling;
+  const dialer = tls === undefined ? PLAIN : securely(tls);
+  if (token === undefined) return dialer;
   const authorization = `Bearer ${token}`;
   return (address) => {
-    const dialled = dialling(address);
+    const dialled = dialer(address);
     return { ...dialled, authorization, options: { ...dialled.options, interceptors: [sending(authorization)] } };
   };
 }

@@ -42,11 +42,11 @@ export function messageCodec<M extends { readonly kind: string }>(schema: Schema
     kind,
     fields: Object.entries<Field<unknown>>(fields as { readonly [name: string]: Field<unknown> }),
   }));
-  const places = new Map(kinds.map(({ kind }, place) => [kind, place]));
+  const indexes = new Map(kinds.map(({ kind }, index) => [kind, index]));
   const rawOf = (message: M): unknown[] => {
-    const place = places.get(message.kind)!;
-    const raw: unknown[] = [place];
-    for (const [name, field] of kinds[place]!.fields) raw.push(field.pack(message[name as keyof M]));
+    const index = indexes.get(message.kind)!;
+    const raw: unknown[] = [index];
+    for (const [name, field] of kinds[index]!.fields) raw.push(field.pack(message[name as keyof M]));
     return raw;
   };
   const messageOf = (raw: unknown): M => {

@@ -6,7 +6,7 @@ import type { Membership } from '../../core/ring.js';
 import type { PeerMessage, ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
 import { requestProblem, type Request } from '../../core/request.js';
 import { supportsFeature, WIRE_VERSION_MIN, type SoftwareVersion } from '../../core/wire-version.js';
-import type { PackedFollows } from '../../ports/codecs.js';
+import type { PackedOwnerWrites } from '../../ports/codecs.js';
 import type { Epochs, Heartbeat, RequestFrame } from '../../ports/peers.js';
 import {
   readBallots,
@@ -41,7 +41,7 @@ const ACCEPT = 4;
 const READ = 5;
 const FORWARD = 6;
 const REPAIR = 7;
-const FOLLOW = 8;
+const OWNER_WRITE = 8;
 const COMPARE = 9;
 const WRITE = 10;
 const PREPARE_COLUMNS = 11;
@@ -54,7 +54,7 @@ const KIND_NUMBERS = {
   read: READ,
   forward: FORWARD,
   repair: REPAIR,
-  follow: FOLLOW,
+  ownerWrite: OWNER_WRITE,
   compare: COMPARE,
   write: WRITE,
 } as const;
@@ -83,7 +83,7 @@ export interface LinkHello {
    * The accepting node's release and the negotiated wire protocol version. The connecting node always puts the minimum
    * version here.
    */
-  readonly edition: SoftwareVersion;
+  readonly software: SoftwareVersion;
 }
 
 type LinkRequest = PositionedFrame<RequestFrame | Heartbeat> | { readonly kind: 'hello'; readonly hello: LinkHello };
@@ -133,7 +133,7 @@ export function decodeLinkRequest(message: Buffer): LinkRequest {
 }
 
 function writeLinkHello(to: FrameWriter, hello: LinkHello): void {
-  const { wireVersion, release } = hello.edition;
+  const { wireVersion, release } = hello.software;
   to.number(wireVersion);
   to.text(hello.cluster);
   writeProcess(to, hello.process);
@@ -161,7 +161,7 @@ export function readLinkHello(reader: FrameReader): LinkHello {
     link: reader.uint(FRAME_ID_MAX),
     bulk: reader.bool(),
     log: { log: readIncarnationText(reader), position: reader.uint(Number.MAX_SAFE_INTEGER) },
-    edition: { wireVersion, release: supportsFeature('release', wireVersion) ? reader.text(RELEASE_BYTES_MAX) : '' },
+    software: { wireVersion, release: supportsFeature('release', wireVersion) ? reader.text(RELEASE_BYTES_MAX) : '' },
   };
   return reader.isAtEnd ? hello : { ...hello, members: readZonedMembership(reader) };
 }
@@ -198,7 +198,7 @@ function writeColumns(frame: RequestFrame, kind: number): void {
       return writeAccepts(writer, frame.messages);
     case 'read':
       return writeMessages(writer, peerMessages, frame.messages);
-    case 'follow':
+    case 'ownerWrite':
       return writer.putBytes(writer.column(frame.packed.length), frame.packed);
     case 'write': {
       const requests = frame.messages.map(requestOf);
@@ -253,9 +253,9 @@ function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Hea
       return { kind: 'compare', id, bulk, epochs, messages: readCompared(reader, count) };
     case WRITE:
       return { kind: 'write', id, bulk, epochs, messages: readWrites(reader, count) };
-    case FOLLOW: {
-      const { context, messages, packed } = readPackedFollows(reader, count);
-      return { kind: 'follow', id, bulk, epochs, context, messages, packed };
+    case OWNER_WRITE: {
+      const { context, messages, packed } = readPackedOwnerWrites(reader, count);
+      return { kind: 'ownerWrite', id, bulk, epochs, context, messages, packed };
     }
     case FORWARD:
       return { kind: 'forward', id, bulk, epochs, messages: readRequests(reader, count).map(checkForwarded) };
@@ -285,7 +285,7 @@ function readWrites(reader: FrameReader, count: number): WriteMessage[] {
   return requests.map(({ key, operation }, i) => ({ kind: 'write', key, operation, base: bases[i]! }));
 }
 
-function readPackedFollows(reader: FrameReader, count: number): PackedFollows {
+function readPackedOwnerWrites(reader: FrameReader, count: number): PackedOwnerWrites {
   const { at, length } = reader.openColumn();
   const packed = reader.getBytes(at, length);
   const { context, messages } = replicationCodec.unpack(packed);

@@ -104,8 +104,8 @@ function readLinkReply(reader: FrameReader): LinkReply {
 
 function readReplyFrame(reader: FrameReader, kind: number): ReplyFrame {
   if (kind === HEARTBEAT) {
-    const told = { sentMs: reader.number(), clock: reader.uint(Number.MAX_SAFE_INTEGER) };
-    return { kind: 'heartbeat', ...told, users: reader.uint(Number.MAX_SAFE_INTEGER) };
+    const fields = { sentMs: reader.number(), clock: reader.uint(Number.MAX_SAFE_INTEGER) };
+    return { kind: 'heartbeat', ...fields, users: reader.uint(Number.MAX_SAFE_INTEGER) };
   }
   const to = reader.uint(FRAME_ID_MAX);
   const bulk = reader.bool();

@@ -10,7 +10,7 @@ import type { StreamedRecord } from '../../core/register/replica-catch-up.js';
 import { POLICIES, type PolicyState } from '../../core/policy.js';
 import type { BackgroundMessage, RepairReply } from '../../core/repair/repair-message.js';
 import type { PeerMessage, PeerReply } from '../../core/register/peer-message.js';
-import type { Precedent } from '../../core/register/register.js';
+import type { SkewEvidence } from '../../core/register/register.js';
 import { CodecError } from './codec-error.js';
 import type { FrameReader } from './frame-reader.js';
 import type { FrameWriter } from './frame-writer.js';
@@ -35,7 +35,7 @@ import {
 } from './field-codecs.js';
 import { checkField, createdField, markField, rangeField, rowsField } from './range-codec.js';
 import { stateField as state } from './state-codec.js';
-import { configField as seats, voterField as seat } from './membership-codec.js';
+import { configField, voterField } from './membership-codec.js';
 
 const REASON_CHARACTERS_MAX = 1_024;
 const GROUPS_MAX = 10_000;
@@ -46,7 +46,7 @@ const REPLICAS_MAX = 64;
 /**
  * The codec for the name of a replica set. The length limit fits the node names from both before and after a rebalance.
  */
-const homeSet = text(NODE_NAME_LENGTH_MAX * 32);
+const replicaSetName = text(NODE_NAME_LENGTH_MAX * 32);
 
 /** An array of little-endian 32-bit integers. */
 const wordsField: Field<Uint32Array> = {
@@ -82,11 +82,11 @@ const minted: Field<Ballot> = {
   },
 };
 
-const precedent = maybe(group<Precedent>({ above: minted, clock: uint() }));
+const skewEvidence = maybe(group<SkewEvidence>({ above: minted, clock: uint() }));
 
 export const peerMessages = messageCodec<PeerMessage>({
-  prepare: { key: keyField, ballot: minted, precedent },
-  accept: { key: keyField, ballot: minted, state, precedent, base: maybe(ballotField) },
+  prepare: { key: keyField, ballot: minted, skewEvidence },
+  accept: { key: keyField, ballot: minted, state, skewEvidence, base: maybe(ballotField) },
   read: { key: keyField, known: ballotField },
 });
 
@@ -123,21 +123,21 @@ const timedWrite = group<TimedWrite>({
 
 const nodeName = text(NODE_NAME_LENGTH_MAX);
 
-const stand = group<PolicyState>({ epoch: uint(0xffff_ffff), policy: word(POLICIES), settled: flag });
+const policyState = group<PolicyState>({ epoch: uint(0xffff_ffff), policy: word(POLICIES), settled: flag });
 
 export const repairRequests = messageCodec<BackgroundMessage>({
   inspect: { key: keyField },
   collect: { key: keyField, accepted: ballotField, before: micros },
   hint: { target: text(NODE_NAME_LENGTH_MAX), key: keyField, ballot: ballotField, state },
   settle: { key: keyField, ballot: ballotField, state },
-  roots: { groups: list(homeSet, GROUPS_MAX) },
-  children: { group: homeSet, level: uint(DEPTH), nodes: list(uint(LEAVES), NODES_MAX) },
-  leaves: { group: homeSet, leaves: list(uint(LEAVES - 1), NODES_MAX) },
+  roots: { groups: list(replicaSetName, GROUPS_MAX) },
+  children: { group: replicaSetName, level: uint(DEPTH), nodes: list(uint(LEAVES), NODES_MAX) },
+  leaves: { group: replicaSetName, leaves: list(uint(LEAVES - 1), NODES_MAX) },
   barrier: { epoch: uint(0xffff_ffff) },
-  policy: { stand },
+  policy: { policyState },
   acknowledged: { key: keyField },
-  seats: { seats, votes: flag },
-  exchange: { seat, hasLearnt: flag },
+  membership: { config: configField, votes: flag },
+  exchange: { voterId: voterField, hasSynced: flag },
   moved: { epoch: uint(0xffff_ffff) },
   ahead: { after: text(KEY_BYTES_MAX), epoch: uint(0xffff_ffff) },
   record: { key: keyField, settled: flag },
@@ -149,13 +149,13 @@ export const repairRequests = messageCodec<BackgroundMessage>({
     check: optional(checkField),
   },
   recent: {
-    group: homeSet,
+    group: replicaSetName,
     leaves: list(uint(LEAVES - 1), NODES_MAX),
     depth: uint(RECENT_DEPTH_MAX),
     hashes: list(uint(0xffff_ffff), NODES_MAX * RECENT_DEPTH_MAX),
   },
   stream: {
-    groups: list(homeSet, GROUPS_MAX),
+    groups: list(replicaSetName, GROUPS_MAX),
     after: text(KEY_BYTES_MAX),
     limit: uint(STREAM_PAGE_KEYS_MAX),
     bytesMax: uint(STREAM_PAGE_BYTES_MAX),
@@ -175,7 +175,7 @@ export const repairReplies = messageCodec<RepairReply>({
   collected: { removed: flag },
   hinted: { kept: flag },
   settled: { settled: flag },
-  policy: { stand },
+  policy: { policyState },
   barrier: { done: flag, permille: uint(1_000), keys: uint() },
   digests: { digests: wordsField },
   keys: { keys: keyBallots },
@@ -184,7 +184,7 @@ export const repairReplies = messageCodec<RepairReply>({
     writes: list(group<AcknowledgedWrite>({ version: versionField, at: micros }), ACKNOWLEDGED_KEPT),
     timed: optional(timedWrite),
   },
-  seats: { seats, votes: flag, doubt: reason },
+  membership: { config: configField, votes: flag, lossEvidence: reason },
   moved: { permille: uint(1_000) },
   ahead: { keys: list(keyField, KEYS_MAX), more: flag, floor: ballotField },
   record: { accepted: ballotField, state: optional(state), maxOpTime: micros },

@@ -4,9 +4,9 @@
  */
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { WINDOW_ENTRIES_MAX } from '../../core/register/op-window.js';
-import type { FollowMessage } from '../../core/register/owner-path.js';
+import type { OwnerWriteMessage } from '../../core/register/owner-path.js';
 import { requestProblem, type MutateRequest } from '../../core/request.js';
-import type { FollowCodec, Follows } from '../../ports/codecs.js';
+import type { OwnerWriteCodec, OwnerWrites } from '../../ports/codecs.js';
 import { readBallots, writeBallots } from './columns/ballot-column.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 import { CodecError } from './codec-error.js';
@@ -15,7 +15,7 @@ import { FrameWriter } from './frame-writer.js';
 
 const writer = new FrameWriter();
 
-export const replicationCodec: FollowCodec = {
+export const replicationCodec: OwnerWriteCodec = {
   pack({ context, messages }) {
     writer.begin();
     writer.number(context.now);
@@ -28,11 +28,11 @@ export const replicationCodec: FollowCodec = {
     return new Uint8Array(buffer, byteOffset, byteLength);
   },
   unpack(bytes) {
-    return readFrame(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), readFollows);
+    return readFrame(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), readOwnerWrites);
   },
 };
 
-function readFollows(reader: FrameReader): Follows {
+function readOwnerWrites(reader: FrameReader): OwnerWrites {
   const context = {
     now: reader.uint(Number.MAX_SAFE_INTEGER),
     windowSize: reader.uint(WINDOW_ENTRIES_MAX),
@@ -41,8 +41,8 @@ function readFollows(reader: FrameReader): Follows {
   const count = reader.uint(FRAME_OPERATIONS_MAX);
   const requests = readMutations(reader, count);
   const parents = readBallots(reader, count, false);
-  const messages = requests.map(({ key, operation }, i): FollowMessage => {
-    return { kind: 'follow', key, parent: parents[i]!, operation };
+  const messages = requests.map(({ key, operation }, i): OwnerWriteMessage => {
+    return { kind: 'ownerWrite', key, parent: parents[i]!, operation };
   });
   return { context, messages };
 }
@@ -58,10 +58,10 @@ export function readMutations(reader: FrameReader, count: number): MutateRequest
   });
 }
 
-export function requestOf({ key, operation }: Pick<FollowMessage, 'key' | 'operation'>): MutateRequest {
+export function requestOf({ key, operation }: Pick<OwnerWriteMessage, 'key' | 'operation'>): MutateRequest {
   return { kind: 'mutate', key, level: null, operation, name: null, timeoutMs: 0 };
 }
 
-function parentOf({ parent }: FollowMessage): FollowMessage['parent'] {
+function parentOf({ parent }: OwnerWriteMessage): OwnerWriteMessage['parent'] {
   return parent;
 }

@@ -60,7 +60,7 @@ export function encodeState(state: State): Uint8Array {
 
 /** Decodes a state from a private copy of `bytes`. Throws {@link CodecError} for malformed input. */
 export function decodeState(bytes: Uint8Array): State {
-  const state = wholeState(bytes);
+  const state = fullState(bytes);
   if (OpWindow.fromBytes(state.window.bytes) === undefined)
     throw new CodecError("the key's stored list of recent operations is damaged");
   return state;
@@ -71,10 +71,10 @@ export function decodeState(bytes: Uint8Array): State {
  * operations.
  */
 export function ownStateReader(reading: RecordReadMode): (bytes: Uint8Array) => State {
-  return reading === 'lent' ? unpack : reading === 'windowless' ? windowlessState : wholeState;
+  return reading === 'lent' ? unpack : reading === 'windowless' ? windowlessState : fullState;
 }
 
-function wholeState(bytes: Uint8Array): State {
+function fullState(bytes: Uint8Array): State {
   return unpack(copyOf(bytes));
 }
 

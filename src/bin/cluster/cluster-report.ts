@@ -40,8 +40,8 @@ export async function buildClusterReport(
  * Returns the newest consistency policy that any node reports, or undefined if no node responded. `settled` is true
  * only if every responding node has finished applying its latest policy change.
  */
-export function latestPolicyStatus(stands: readonly (PolicyState | undefined)[]): PolicyState | undefined {
-  const known = stands.filter((stand) => stand !== undefined);
+export function latestPolicyStatus(policyStates: readonly (PolicyState | undefined)[]): PolicyState | undefined {
+  const known = policyStates.filter((policyState) => policyState !== undefined);
   if (known.length === 0) return undefined;
   const { policy, epoch } = known.reduce((a, b) => (b.epoch > a.epoch ? b : a));
   return { policy, epoch, settled: known.every(({ settled }) => settled) };

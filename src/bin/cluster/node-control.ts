@@ -50,12 +50,12 @@ export async function startLocalNode(
   return awaitNode(cluster, node, until);
 }
 
-/** Returns a node's pid once the node reaches the `until` state. `onLearnt` receives catch-up progress (0 to 1). */
+/** Returns a node's pid once the node reaches the `until` state. `onProgress` receives catch-up progress (0 to 1). */
 export async function awaitNode(
   cluster: ClusterFile,
   node: NodeTopology,
   until: StartupStage,
-  onLearnt?: (share: number) => void,
+  onProgress?: (share: number) => void,
 ): Promise<number> {
   const folder = folderOf(cluster, node);
   let progress = '';
@@ -67,7 +67,7 @@ export async function awaitNode(
       const said = await readinessAt(node.http);
       progress = progressOf(said);
       onNotReady(said?.reason);
-      if (said !== undefined) onLearnt?.(said.learnt);
+      if (said !== undefined) onProgress?.(said.learnt);
       return said?.pid === run.pid && hasReached(said, until) ? run.pid : undefined;
     },
     START_TIMEOUT_MS,

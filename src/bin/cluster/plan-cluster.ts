@@ -6,7 +6,7 @@ import { withWellKnownPorts } from '../../../cluster/proxy-ports.js';
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { Topology } from '../../core/cluster-file/topology.js';
 
-interface Wanted extends ClusterSettings {
+interface RequestedCluster extends ClusterSettings {
   /** First gRPC port of a new cluster. */
   readonly grpcPort?: number | undefined;
   readonly httpPort?: number | undefined;
@@ -20,12 +20,16 @@ interface Plan {
 /**
  * Chooses a local cluster's topology and ports. Throws INVALID_ARGUMENT if `wanted` conflicts with the cluster file.
  */
-export async function planCluster(file: string, wanted: Wanted): Promise<Plan> {
+export async function planCluster(file: string, wanted: RequestedCluster): Promise<Plan> {
   const existing = (await readClusterFile(file))?.topology;
   // Validate the settings before searching for ports.
   plannedTopology('planned', existing, wanted, { grpc: [], http: [] });
-  const wishes = { grpcFirst: wanted.grpcPort, httpFirst: wanted.httpPort };
-  const ports = await choosePorts(plannedNodes(existing, wanted), existing && withWellKnownPorts(existing), wishes);
+  const preferredPorts = { grpcFirst: wanted.grpcPort, httpFirst: wanted.httpPort };
+  const ports = await choosePorts(
+    plannedNodes(existing, wanted),
+    existing && withWellKnownPorts(existing),
+    preferredPorts,
+  );
   const topology = plannedTopology(`local-${randomBytes(3).toString('hex')}`, existing, wanted, ports);
   return { topology, moved: ports.moved };
 }

@@ -21,15 +21,15 @@ export async function supervise(
   start: (supervisor: Supervisor) => Promise<ClusterFile>,
 ): Promise<void> {
   const supervisor = new Supervisor(output);
-  const told = supervisor.listen();
+  const stopSignal = supervisor.listen();
   // If a signal interrupts startup, the result of `start` is ignored.
-  const cluster = await Promise.race([start(supervisor), told]).catch((error: unknown) => {
+  const cluster = await Promise.race([start(supervisor), stopSignal]).catch((error: unknown) => {
     supervisor.ignoreSignals();
     throw error;
   });
   if (cluster !== undefined) {
     await supervisor.monitor(cluster);
-    await told;
+    await stopSignal;
   }
   await supervisor.stop();
   supervisor.ignoreSignals();

@@ -78,7 +78,8 @@ async function init(address: string, options: InitOptions, output: Output): Prom
 const SCHEMA_1_ADVICE = 'The key index of schema 1 grows without bound. "fulcrum cassandra migrate" replaces it.';
 
 async function sweep(address: string, { buckets, every }: SweepOptions, output: Output): Promise<void> {
-  const once = (): Promise<Swept> => withProgress(output, (tell) => sweepKeyspace(address, { buckets, tell }));
+  const once = (): Promise<Swept> =>
+    withProgress(output, (onProgress) => sweepKeyspace(address, { buckets, onProgress }));
   if (every === undefined) {
     const swept = await once();
     return output.result(swept, ...describeSwept(swept));
@@ -105,7 +106,9 @@ function describeSwept({ removed, examined, rewritten, segments }: Swept): strin
 }
 
 async function migrate(address: string, { clientsUpgraded, rebuild }: MigrateOptions, output: Output): Promise<void> {
-  const built = await withProgress(output, (tell) => migrateKeyspace(address, { clientsUpgraded, rebuild, tell }));
+  const built = await withProgress(output, (onProgress) =>
+    migrateKeyspace(address, { clientsUpgraded, rebuild, onProgress }),
+  );
   output.result(
     { schema: 2, ...built },
     `The keyspace has schema 2. Keys indexed by this run: ${built.indexed}. Segments: ${built.segments}.`,
@@ -116,7 +119,7 @@ async function migrate(address: string, { clientsUpgraded, rebuild }: MigrateOpt
 }
 
 /** Shows one bar per phase on a terminal, and otherwise an occasional line on standard error. */
-async function withProgress<T>(output: Output, work: (tell: (step: Step) => void) => Promise<T>): Promise<T> {
+async function withProgress<T>(output: Output, work: (onProgress: (step: Step) => void) => Promise<T>): Promise<T> {
   let shown: { readonly phase: string; readonly bar: Progress } | undefined;
   let loggedMs = performance.now();
   try {

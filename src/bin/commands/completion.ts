@@ -166,8 +166,8 @@ complete -F _fulcrum fulcrum
 
 function fishScript(commands: readonly CommandWords[]): string {
   const taken = (words: readonly string[]): string => {
-    const said = words.map((word) => (word === NODES ? '(_fulcrum_nodes)' : word)).join(' ');
-    return words.includes(FILES) ? '-rF' : `-xa ${quoted(said)}`;
+    const text = words.map((word) => (word === NODES ? '(_fulcrum_nodes)' : word)).join(' ');
+    return words.includes(FILES) ? '-rF' : `-xa ${quoted(text)}`;
   };
   const lines = commands.flatMap(({ path, about, options, words }) => {
     const [name, group = ''] = path.split(' ').reverse();

@@ -35,13 +35,13 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
     if (last === undefined) output.result(document, headline(document, output), table(nodes, output));
     else {
       const settled = last.keys > 0 ? `; ${last.keys} divergent copies were reconciled` : '';
-      const said =
+      const text =
         before.policy === last.policy
           ? `The policy is ${last.policy}`
           : `The policy changed from ${before.policy} to ${last.policy}`;
       output.result(
         { ...document, before: before.policy, keysSettled: last.keys },
-        `${said}${settled}.`,
+        `${text}${settled}.`,
         table(nodes, output),
       );
     }

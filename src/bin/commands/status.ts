@@ -32,8 +32,8 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const { zones } = bestConnected(reports);
   const nodes = reports.map(({ zones: _zones, ...node }) => ({ ...node, zone: zoneOf(zones, node.id) }));
   const survivesZoneLoss = zones?.every(({ survivesLoss }) => survivesLoss);
-  const stand = latestPolicyStatus(nodes.map(({ policy }) => policy));
-  const { policy, epoch, settled } = stand ?? { policy: configured, epoch: null, settled: null };
+  const policyState = latestPolicyStatus(nodes.map(({ policy }) => policy));
+  const { policy, epoch, settled } = policyState ?? { policy: configured, epoch: null, settled: null };
   const claim = settled === false ? output.style.warning(' (change in progress: see fulcrum policy)') : '';
   output.result(
     {
@@ -126,18 +126,18 @@ function peersOf(node: ProcessStatus): string {
   return reached.length === 0 ? '-' : reached.join(', ');
 }
 
-function policyOf({ policy: stand }: ProcessStatus, style: Style): string {
-  if (stand === undefined) return '-';
-  const said = `${stand.policy} epoch ${stand.epoch}`;
-  return stand.settled ? said : `${said} ${style.warning(`settled ${percent(stand.settlingProgress)}`)}`;
+function policyOf({ policy: policyState }: ProcessStatus, style: Style): string {
+  if (policyState === undefined) return '-';
+  const text = `${policyState.policy} epoch ${policyState.epoch}`;
+  return policyState.settled ? text : `${text} ${style.warning(`settled ${percent(policyState.settlingProgress)}`)}`;
 }
 
 /** Formats the node's anti-entropy status: indexing keys, comparing with a peer, or idle. */
 function repairOf({ repair }: ProcessStatus, style: Style): string {
   if (repair === undefined) return '-';
   if (!repair.treesComplete) return style.warning(`indexing keys (${repair.keysScanned})`);
-  const mended = (repair.mended ?? 0) === 0 ? '' : `, ${repair.mended} keys repaired`;
-  return repair.comparing === null ? `idle${mended}` : `${repair.comparing} ${percent(repair.progress)}${mended}`;
+  const repaired = (repair.mended ?? 0) === 0 ? '' : `, ${repair.mended} keys repaired`;
+  return repair.comparing === null ? `idle${repaired}` : `${repair.comparing} ${percent(repair.progress)}${repaired}`;
 }
 
 function hintsOf({ repair }: ProcessStatus): string {

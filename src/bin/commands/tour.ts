@@ -21,12 +21,12 @@ async function tour(_options: object, output: Output): Promise<void> {
   output.note('Starting a cluster of three nodes, connected through fault injection proxies …');
   await using cluster = await startChaosCluster({ nodes: 3 });
   const stage = await stageOn(cluster);
-  const notes: TourState = {};
+  const state: TourState = {};
   const performed = [];
   try {
     for (const [index, step] of TOUR_STEPS.entries()) {
       output.lines('', output.style.bold(`${index + 1}  ${step.title}`), ...wrapped(step.lead), '');
-      const facts = await step.perform(stage, notes);
+      const facts = await step.perform(stage, state);
       output.lines(...facts.map((one) => bullet(one, output)));
       performed.push({ step: index + 1, title: step.title, facts });
     }

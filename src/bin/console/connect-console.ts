@@ -17,7 +17,7 @@ import { linkFaultsOf } from './network-faults.js';
 import { observerOf, processesOf } from './node-faults.js';
 import { remoteObserver } from './remote-observer.js';
 import { pinnedCaller } from './single-node-client.js';
-import { policyNoteOf } from './tour-policy-restore.js';
+import { savedPolicyOf } from './tour-policy-restore.js';
 
 /** Search budget of the live linearizability check (about 100 ms). If it runs out, the verdict is `undecided`. */
 const JUDGE_BUDGET = 4_000;
@@ -54,7 +54,7 @@ export async function connectConsole(
     judge,
     clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() },
     random: () => Math.random(),
-    policyNote: local && policyNoteOf(local.cluster),
+    savedPolicy: local && savedPolicyOf(local.cluster),
     isStandalone,
   });
   const disconnect = async (): Promise<void> => {

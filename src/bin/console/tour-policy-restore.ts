@@ -14,7 +14,7 @@ import { isPolicy, type Policy } from '../../core/policy.js';
 import type { Output } from '../terminal/output.js';
 import { operatorOf } from './admin-operations.js';
 
-export function policyNoteOf(cluster: ClusterFile): SavedPolicy {
+export function savedPolicyOf(cluster: ClusterFile): SavedPolicy {
   const file = fileOf(cluster);
   return {
     write: (policy) => writeFileAtomic(file, `${JSON.stringify({ policy })}\n`),
@@ -30,7 +30,7 @@ export async function restorePolicyAfterTour(cluster: ClusterFile, output: Outpu
   try {
     const { policy } = await operator.policy();
     if (policy !== before) await operator.changePolicy(before);
-    await policyNoteOf(cluster).clear();
+    await savedPolicyOf(cluster).clear();
     if (policy !== before) output.note(`An interrupted guided tour left the policy at ${policy}. Restored ${before}.`);
   } catch (error) {
     const why = messageOf(error);

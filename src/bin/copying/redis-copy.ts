@@ -32,14 +32,14 @@ export class RedisCopy {
     readonly database: number,
   ) {}
 
-  /** Copies every key, and calls `tell` with the number of keys handled so far. */
-  async run(to: Pick<Client, 'put'>, tell: (keys: number) => void): Promise<void> {
+  /** Copies every key, and calls `onProgress` with the number of keys handled so far. */
+  async run(to: Pick<Client, 'put'>, onProgress: (keys: number) => void): Promise<void> {
     let cursor = '0';
     do {
       const [next, keys] = await this.source.send<[Buffer, Buffer[]]>(['SCAN', cursor, 'COUNT', String(PAGE_KEYS)]);
       const outcomes = await Promise.allSettled(keys.map((key) => this.#copy(key, to)));
       for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
-      tell((this.read += keys.length));
+      onProgress((this.read += keys.length));
       cursor = next.toString();
     } while (cursor !== '0');
   }

@@ -18,8 +18,8 @@ interface Written {
 interface StoreCopyDeps {
   readonly from: Client;
   readonly to: Client;
-  readonly place: Pick<CopyCheckpoint, 'read' | 'write'>;
-  readonly tell: (written: Written) => void;
+  readonly checkpoint: Pick<CopyCheckpoint, 'read' | 'write'>;
+  readonly onProgress: (written: Written) => void;
 }
 
 export class StoreCopy {
@@ -35,7 +35,7 @@ export class StoreCopy {
   #writing: Promise<void> | undefined;
   #failure: Error | undefined;
 
-  constructor(private readonly parts: StoreCopyDeps) {}
+  constructor(private readonly deps: StoreCopyDeps) {}
 
   get written(): Written {
     return { put: this.stored.count, deleted: this.#deleted };
@@ -43,9 +43,9 @@ export class StoreCopy {
 
   /** Copies until the destination has caught up or, if `until` is given, until that signal is aborted. */
   async run(until?: AbortSignal): Promise<void> {
-    const cursor = await this.parts.place.read();
+    const cursor = await this.deps.checkpoint.read();
     const begin = cursor === undefined ? { snapshot: true } : { cursor };
-    const watch = this.parts.from.watch({ ...begin, signal: this.#end.signal });
+    const watch = this.deps.from.watch({ ...begin, signal: this.#end.signal });
     const stop = (): void => this.#end.abort();
     if (until === undefined) watch.caughtUp.then(stop, () => undefined);
     else if (until.aborted) stop();
@@ -81,8 +81,8 @@ export class StoreCopy {
         const changes = [...this.#next.values()];
         this.#next = new Map();
         await this.#writeBatch(changes);
-        await this.parts.place.write(changes.at(-1)!.cursor);
-        this.parts.tell(this.written);
+        await this.deps.checkpoint.write(changes.at(-1)!.cursor);
+        this.deps.onProgress(this.written);
       }
     } catch (error) {
       this.#failure = error as Error;
@@ -103,14 +103,14 @@ export class StoreCopy {
     );
     // One at a time, so that these writes do not queue for a rate limit again.
     for (const { key, value, expiresAtMs } of late)
-      await this.parts.to.put(key, value, {
+      await this.deps.to.put(key, value, {
         level: 'QUORUM',
         ttlMs: Math.max(1, Math.ceil(expiresAtMs! - Date.now())),
       });
   }
 
   async #writeOne({ key, value, deleted, expiresAtMs }: WatchedChange): Promise<void> {
-    const { to } = this.parts;
+    const { to } = this.deps;
     const ttlMs = expiresAtMs === undefined ? undefined : Math.ceil(expiresAtMs - Date.now());
     if (deleted || (ttlMs !== undefined && ttlMs <= 0)) {
       await to.delete(key, { level: 'QUORUM' });

@@ -94,6 +94,6 @@ const BLANK_LINES_MAX = 100_000;
 /** Refuses a long run of blank lines. A small gzip file can hold billions of them. */
 export function checkBlankRun(line: number, lastRecordLine: number): void {
   if (line - lastRecordLine <= BLANK_LINES_MAX) return;
-  const most = BLANK_LINES_MAX.toLocaleString('en-US');
-  throw invalidArgument(`Line ${line} ends a run of more than ${most} blank lines. Remove them.`);
+  const max = BLANK_LINES_MAX.toLocaleString('en-US');
+  throw invalidArgument(`Line ${line} ends a run of more than ${max} blank lines. Remove them.`);
 }

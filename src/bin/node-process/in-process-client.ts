@@ -30,7 +30,7 @@ export function connectInProcess(
   let own: InProcessPipe | undefined;
   const given = nodes.map((node) => ({ id: node.id, address: clientAddress(node) }));
   return Client.open(
-    { ...settingsOf({ name }, given), own: self.id },
+    { ...settingsOf({ name }, given), localNodeId: self.id },
     {
       transport: {
         open: (address, client, events) => {
@@ -40,7 +40,7 @@ export function connectInProcess(
           return (own = open.open(name, token, events));
         },
       },
-      atHand: (key) => own?.atHand(key),
+      readLocal: (key) => own?.readLocal(key),
       clock: systemClock,
       random: systemRandom,
       codec: new ServerValueCodec(),

@@ -22,12 +22,12 @@ export type Cluster = NodeOptions['cluster'];
  */
 export function clusterOf(
   { nodes: listed, ...topology }: Topology,
-  { members, seats }: PersistentMetadata,
+  { members, membershipConfig }: PersistentMetadata,
   folder: string,
 ): Cluster {
   const { name, policy } = topology;
-  const { nodes, replicas } = seats.layout ?? members ?? { ...topology, nodes: listed.map(({ id }) => id) };
-  const known = { ...seats.layout?.addresses, ...addressesIn(listed) };
+  const { nodes, replicas } = membershipConfig.layout ?? members ?? { ...topology, nodes: listed.map(({ id }) => id) };
+  const known = { ...membershipConfig.layout?.addresses, ...addressesIn(listed) };
   const unknown = nodes.find((id) => known[id] === undefined);
   if (unknown !== undefined) throw unknownMember(unknown, folder);
   const addresses = Object.fromEntries(nodes.map((id) => [id, known[id]!]));
@@ -46,16 +46,16 @@ export function configOfFile({ nodes, replicas }: Topology): MembershipConfig {
  */
 export async function startingConfig(
   topology: Topology,
-  { seats }: PersistentMetadata,
+  { membershipConfig }: PersistentMetadata,
   store: Store,
 ): Promise<MembershipConfig> {
-  const isStored = seats !== INITIAL_MEMBERSHIP_CONFIG;
-  if (isStored || zonesIn(topology) === undefined) return withListedAddresses(seats, topology);
+  const isStored = membershipConfig !== INITIAL_MEMBERSHIP_CONFIG;
+  if (isStored || zonesIn(topology) === undefined) return withListedAddresses(membershipConfig, topology);
   // Store format 2 has records but no membership configuration.
   const isEmpty = await new Promise<boolean>((resolve, reject) => {
     store.scan('', 1, (error, page) => (error === null ? resolve(page.entries.length === 0) : reject(error)));
   });
-  return isEmpty ? configOfFile(topology) : seats;
+  return isEmpty ? configOfFile(topology) : membershipConfig;
 }
 
 /** Replaces stored addresses with the cluster file's, because a joining node writes its own file from them. */
@@ -77,14 +77,14 @@ function addressesIn(nodes: Topology['nodes']): Layout['addresses'] {
 }
 
 /** Builds the handshake message for clients: the members, their addresses and the policy. */
-export function helloOf({ layout, lost, epochs, stand, now }: Node, self: ProcessId, topology: Topology): Hello {
+export function helloOf({ layout, lost, epochs, policyState, now }: Node, self: ProcessId, topology: Topology): Hello {
   const { nodes, replicas, addresses, move, zones, placement } = layout;
   const own = addressesIn(topology.nodes);
   return {
     cluster: topology.name,
     process: self,
-    policy: stand.policy,
-    policyEpoch: stand.epoch,
+    policy: policyState.policy,
+    policyEpoch: policyState.epoch,
     clock: now(),
     nodes: nodes.map((id) => ({ id, address: (own[id] ?? addresses[id]!).clients })),
     replicas: Math.min(replicas, nodes.length),

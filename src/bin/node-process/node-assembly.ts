@@ -12,12 +12,12 @@ import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.
 import type { WalStore } from '../../node/log/wal-store.js';
 import { GrpcLinks } from '../../adapters/grpc/grpc-links.js';
 import { startGrpcServer, type GrpcServer } from '../../adapters/grpc/grpc-server.js';
-import { noteCodec } from '../../adapters/disk/metadata-codec.js';
+import { metadataCodec } from '../../adapters/disk/metadata-codec.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
 import { replicationCodec } from '../../adapters/wire/replication-codec.js';
 import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
-import { cacheBytesHere, memoryScale, writeBufferBytesHere } from '../../adapters/system/machine-memory.js';
+import { defaultCacheBytes, memoryScale, defaultWriteBufferBytes } from '../../adapters/system/machine-memory.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import type { Ballot, ProcessId } from '../../core/register/ballot.js';
 import { COUNTERFACTUAL_SHARE } from '../../core/defaults.js';
@@ -67,7 +67,7 @@ interface AssemblyOptions {
    * Called when a peer reveals that this node has lost data. The node must restart and recover the data before it
    * votes.
    */
-  readonly onDoubt: (doubt: string) => void;
+  readonly onDataLoss: (lossEvidence: string) => void;
   /** Called when this node has been removed from the cluster. */
   readonly onRemoved: () => void;
 }
@@ -106,7 +106,7 @@ export class NodeAssembly {
   #runningLinks: GrpcLinks | undefined;
   #stamper: FolderStamper | undefined;
   #isIntact = false;
-  #doubt: string | undefined;
+  #lossEvidence: string | undefined;
   /** Transport for in-process clients. Undefined until the node listens. */
   pipes: InProcessTransport | undefined;
   #refusals = (): ReadonlyMap<string, string> => new Map();
@@ -149,7 +149,7 @@ export class NodeAssembly {
     const store = await this.#openStore();
     this.#startup.reached({ step: 'opening the gRPC port' });
     const memory = await opened(this.#loadMetadata(store));
-    checkWireVersionFor(memory.seats.layout);
+    checkWireVersionFor(memory.membershipConfig.layout);
     const cluster = clusterOf(topology, memory, folder);
     const links: GrpcLinks = this.#links(() => node);
     this.#refusals = () => links.refusals;
@@ -189,18 +189,18 @@ export class NodeAssembly {
   async #openStore(): Promise<LoggedStore> {
     const { self, topology, folder, log } = this.#options;
     const dataFolder = await opened(openDataFolder({ folder, cluster: topology.name, node: self.node }));
-    const valueFiles = valueFilesAt(() => this.#runningLinks?.editions.commonWireVersion);
+    const valueFiles = valueFilesAt(() => this.#runningLinks?.versions.commonWireVersion);
     const system = { clock: systemClock, random: systemRandom, valueFiles, compaction: { listener: this.#disk } };
     const tuning = {
       cacheBytes: Math.floor(BLOCK_CACHE_BYTES * this.#memoryScale),
-      writeBufferBytes: writeBufferBytesHere(),
+      writeBufferBytes: defaultWriteBufferBytes(),
       onVerified: (done: number, total: number) => this.#startup.verified(done, total),
     };
     const options = { ...system, tuning, folder, log, frames: replayOf(replicationCodec), took: this.#changes.took };
     const damage = topology.nodes.length === 1 ? undefined : await readDamageMarker(folder);
     const opening = damage === undefined ? openNodeStore(options) : Promise.reject(damagedBefore(damage));
     const real = await opened(opening.catch((error: unknown) => this.#replaceCorruptStore(options, error)));
-    this.#isIntact = dataFolder.isOriginal && real.isWhole;
+    this.#isIntact = dataFolder.isOriginal && real.isIntact;
     const store = this.#platform.store(real);
     this.#undo.push(() => store.close());
     await this.#disk.start();
@@ -219,7 +219,7 @@ export class NodeAssembly {
       { error: error.message, aside },
       'The store is damaged and was moved aside; recovering data from the other nodes',
     );
-    this.#doubt = 'its disk was damaged';
+    this.#lossEvidence = 'its disk was damaged';
     return openNodeStore(options);
   }
 
@@ -227,11 +227,11 @@ export class NodeAssembly {
   async #loadMetadata(store: Store): Promise<PersistentMetadata> {
     const { self, topology, log } = this.#options;
     const memory = await readNodeMetadata(store, topology.policy);
-    const seats = await startingConfig(topology, memory, store);
+    const config = await startingConfig(topology, memory, store);
     const { zone } = nodeNamed(topology, self.node);
-    if (zone !== undefined && zone !== (seats.layout?.goal ?? seats.layout)?.zones?.[self.node])
+    if (zone !== undefined && zone !== (config.layout?.goal ?? config.layout)?.zones?.[self.node])
       log.warn({ zone }, 'The zone in the cluster file is not in effect; apply it with "fulcrum zones --apply"');
-    return { ...memory, seats, doubt: memory.doubt ?? this.#doubt };
+    return { ...memory, membershipConfig: config, lossEvidence: memory.lossEvidence ?? this.#lossEvidence };
   }
 
   #links(node: () => Node): GrpcLinks {
@@ -239,7 +239,7 @@ export class NodeAssembly {
     return new GrpcLinks({
       cluster: topology.name,
       process: self,
-      edition: localNodeVersion(),
+      software: localNodeVersion(),
       epochs: () => node().epochs,
       members: () => node().layout,
       dial: () => dialledBy(self.node, this.#options.present()),
@@ -252,7 +252,7 @@ export class NodeAssembly {
   }
 
   #node({ store, links, memory, cluster, announce }: CreateNodeDeps): Node {
-    const { self, topology, log, onDoubt, onRemoved, folder } = this.#options;
+    const { self, topology, log, onDataLoss, onRemoved, folder } = this.#options;
     const onFatal = (error: Error): void => {
       if (error instanceof CodecError) markDamaged(folder, error.message);
       this.#options.onFatal(error);
@@ -264,19 +264,19 @@ export class NodeAssembly {
       random: systemRandom,
       store,
       diskStats: () => this.#disk.stats,
-      cacheBytesMax: cacheBytesHere(),
+      cacheBytesMax: defaultCacheBytes(),
       memoryScale: this.#memoryScale,
       transport: links,
       log,
-      isWhole: this.#isIntact,
+      isWalIntact: this.#isIntact,
       onVote: () => this.#stamper?.start(),
       onFatal,
-      onDoubt,
+      onDataLoss,
       memory,
-      noteCodec,
-      followCodec: replicationCodec,
+      metadataCodec,
+      ownerWriteCodec: replicationCodec,
       recordCodec,
-      onStand: announce,
+      onPolicyState: announce,
       onLayout: announce,
       onRemoved,
       transferLimits: {
@@ -343,7 +343,7 @@ export class NodeAssembly {
       access: users,
       users,
       hello,
-      editions: () => links.editions,
+      versions: () => links.versions,
       now: node.now,
       admin: node,
       live: node.live,

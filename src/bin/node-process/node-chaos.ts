@@ -19,9 +19,9 @@ export interface NodePlatform {
 
 export function createPlatform(node: string, forChaos: boolean): NodePlatform {
   // Invalidate the cached time in a microtask, because setImmediate could cost an extra event loop iteration.
-  const turnClock = new CachedClock(systemClock, (invalidate) => void RESOLVED.then(invalidate));
-  if (!forChaos) return { clock: turnClock, store: (real) => real, chaos: undefined };
-  const clock = new SkewedClock(turnClock);
+  const cachedClock = new CachedClock(systemClock, (invalidate) => void RESOLVED.then(invalidate));
+  if (!forChaos) return { clock: cachedClock, store: (real) => real, chaos: undefined };
+  const clock = new SkewedClock(cachedClock);
   let disk: FaultyStore | undefined;
   return {
     clock,

@@ -58,8 +58,8 @@ export async function openNodeStore({
 /** Reads the node's persistent metadata about itself and its peers. */
 export function readNodeMetadata(store: Store, policy: Policy): Promise<PersistentMetadata> {
   return new Promise((resolve, reject) => {
-    store.notes('meta', '', '', METADATA_ENTRIES_MAX, (error, notes) => {
-      if (error === null) resolve(decodeMetadata(notes, policy));
+    store.metadata('meta', '', '', METADATA_ENTRIES_MAX, (error, metadata) => {
+      if (error === null) resolve(decodeMetadata(metadata, policy));
       else reject(error);
     });
   });

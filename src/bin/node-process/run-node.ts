@@ -10,7 +10,7 @@ import {
 import { clusterSecret } from '../../adapters/cluster-file/cluster-secret.js';
 import { nodeTls } from '../../adapters/cluster-file/tls-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
-import { memoryBytesHere, memoryScale } from '../../adapters/system/machine-memory.js';
+import { machineMemoryBytes, memoryScale } from '../../adapters/system/machine-memory.js';
 import { interned } from '../../adapters/wire/packed-fields.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { hostOf } from '../../core/cluster-file/address.js';
@@ -75,8 +75,8 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
       log,
       // Exit rather than acknowledge writes that cannot be stored. Earlier acknowledged writes are already durable.
       onFatal: (error) => crash(log, 'The disk failed; the node is exiting', error),
-      onDoubt: (doubt) => {
-        log.warn({ doubt }, 'A peer reports that this node has lost data; restarting to recover it');
+      onDataLoss: (lossEvidence) => {
+        log.warn({ doubt: lossEvidence }, 'A peer reports that this node has lost data; restarting to recover it');
         const again = assemble(systemRandom.hex64());
         const before = assembly;
         assembly = again;
@@ -92,7 +92,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     });
   const incarnation = systemRandom.hex64();
   let assembly = assemble(incarnation);
-  const told = waitForStopSignal((signal) => {
+  const stopSignal = waitForStopSignal((signal) => {
     log.warn({ signal }, 'Received a second signal; exiting immediately');
     process.exit(NODE_EXIT.crashed);
   });
@@ -102,7 +102,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);
   const closeRedis = openNodeRedisEndpoint(cluster, node, () => assembly.pipes, tls, log);
   fitToMemory(log);
-  const ended = Promise.race([told, orphaned, removed]).then(async (reason) => {
+  const ended = Promise.race([stopSignal, orphaned, removed]).then(async (reason) => {
     log.info({ reason }, 'The node is stopping');
     await closeRedis();
     await assembly.stop();
@@ -124,7 +124,7 @@ function logOf(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['
 }
 
 function fitToMemory(log: Log): void {
-  const memoryBytes = memoryBytesHere();
+  const memoryBytes = machineMemoryBytes();
   // With little memory, keep V8's own heap growth, which follows the container's limit.
   if (memoryScale(memoryBytes) === 1) letHeapGrow();
   if (memoryBytes < MEMORY_BYTES_MIN)

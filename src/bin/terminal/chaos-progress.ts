@@ -38,8 +38,8 @@ export class ChaosProgress implements RunWatcher {
     if (what === 'ends') this.#faults.delete(title);
     if (this.#bar !== undefined) return;
     const { warning, dim } = this.output.noteStyle;
-    const said = what === 'confirmed' ? dim('took effect') : what;
-    this.output.note(`  ${this.#clock()}  ${title} ${said}${problem === undefined ? '' : ` ${warning(problem)}`}`);
+    const text = what === 'confirmed' ? dim('took effect') : what;
+    this.output.note(`  ${this.#clock()}  ${title} ${text}${problem === undefined ? '' : ` ${warning(problem)}`}`);
   }
 
   stop(): void {

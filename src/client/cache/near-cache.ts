@@ -99,9 +99,9 @@ export class NearCache {
   readonly #counters = new CacheCounters();
 
   /** Internal: use the `nearCache` option of `connect`. */
-  constructor(settings: CacheSettings, parts: NearCacheDeps) {
+  constructor(settings: CacheSettings, deps: NearCacheDeps) {
     this.#settings = settings;
-    this.#deps = parts;
+    this.#deps = deps;
     this.#values = new CachedValues(settings);
   }
 

@@ -75,7 +75,7 @@ export class AdmissionQueue {
     private readonly options: AdmissionOptions,
     private readonly clock: Clock,
     private readonly events: Events,
-    private readonly keeper: AdmissionHandler,
+    private readonly handler: AdmissionHandler,
   ) {
     this.#queue = new CallQueue(options.maxWaiting);
     this.#large = new LargeWriteQueue(options.maxWaiting);
@@ -104,8 +104,8 @@ export class AdmissionQueue {
 
   enter(call: Call): void {
     // A batch that was started before `close` may finish.
-    const continuesBatch = call.isSequel && this.inFlight > 0;
-    if (this.#isClosed && !continuesBatch) this.keeper.rejectUnsent(call, failures.clientIsClosed(call));
+    const continuesBatch = call.continuesBatch && this.inFlight > 0;
+    if (this.#isClosed && !continuesBatch) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
     else if (this.#throttle === undefined) this.#pass(call);
     else this.#throttled(this.#throttle, call);
   }
@@ -136,29 +136,29 @@ export class AdmissionQueue {
   #throttled(throttle: Throttle, call: Call): void {
     const cost = this.#costOf(call, throttle);
     const { burst } = throttle;
-    if (cost > burst) return this.keeper.rejectUnsent(call, failures.aboveBurst(call, cost, burst));
+    if (cost > burst) return this.handler.rejectUnsent(call, failures.aboveBurst(call, cost, burst));
     if (throttle.tryTake(cost)) return this.#pass(call);
     this.throttled += 1;
     if (this.events.isHeard) {
       this.events.emit({ kind: 'throttle', operation: call.title, waiting: throttle.waiting });
     }
     call.phase = 'throttled';
-    const { waits } = this.keeper.pacing;
+    const { waits } = this.handler.pacing;
     const timeoutMs = Math.max(0, waits.latestMs(call) - this.clock.monotonicMs());
     throttle.takeFor(call.traffic, cost, timeoutMs, call.signal ?? undefined).then(
       () => {
         if (call.phase !== 'throttled') return;
-        if (this.#isClosed) this.keeper.rejectUnsent(call, failures.clientIsClosed(call));
+        if (this.#isClosed) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
         else if (waits.resume(call, this.clock.monotonicMs())) this.#pass(call);
         else {
           throttle.refund(cost);
-          this.keeper.rejectUnsent(call, failures.throttledTooLong(call));
+          this.handler.rejectUnsent(call, failures.throttledTooLong(call));
         }
       },
       (reason: unknown) => {
         if (call.phase !== 'throttled') return;
-        const error = this.#isClosed ? failures.clientIsClosed(call) : failures.throttledHere(call, reason);
-        this.keeper.rejectUnsent(call, error);
+        const error = this.#isClosed ? failures.clientIsClosed(call) : failures.throttledByClient(call, reason);
+        this.handler.rejectUnsent(call, error);
       },
     );
   }
@@ -180,9 +180,9 @@ export class AdmissionQueue {
     if (line.isEmpty && this.#hasCapacityFor(call)) return this.#begin(call);
     if (background !== undefined) this.#backgroundLines.add(background);
     const refusal = isLarge(call) ? this.#large.refusal(call, false, this.clock.monotonicMs()) : undefined;
-    if (refusal !== undefined && !this.keeper.pacing.extendIfPaced(call)) this.#refuse(call, refusal);
-    else if (line.join(call)) this.keeper.wait(call);
-    else this.keeper.rejectUnsent(call, failures.queueIsFull(call, line.size));
+    if (refusal !== undefined && !this.handler.pacing.extendIfPaced(call)) this.#refuse(call, refusal);
+    else if (line.join(call)) this.handler.wait(call);
+    else this.handler.rejectUnsent(call, failures.queueIsFull(call, line.size));
   }
 
   #refuse(call: Call, refusal: FulcrumError): void {
@@ -190,7 +190,7 @@ export class AdmissionQueue {
     this.#refused += 1;
     this.clock.setTimer(REFUSAL_PAUSE_MS, () => {
       this.#refused -= 1;
-      this.keeper.rejectUnsent(call, refusal);
+      this.handler.rejectUnsent(call, refusal);
     });
   }
 
@@ -199,7 +199,7 @@ export class AdmissionQueue {
     call.concurrency = this.inFlight;
     this.#inFlightBytes += call.bytes;
     if (isLarge(call)) this.#large.pace.began(call.bytes, this.clock.monotonicMs());
-    this.keeper.begin(call);
+    this.handler.begin(call);
   }
 
   #count({ traffic }: Call, change: number): void {
@@ -233,15 +233,15 @@ export class AdmissionQueue {
       const decision = this.#decide(call, this.clock.monotonicMs());
       if (decision === 'hold') return;
       line.leave();
-      this.keeper.waited(call);
+      this.handler.waited(call);
       if (decision === 'send') this.#begin(call);
-      else this.keeper.rejectUnsent(call, decision);
+      else this.handler.rejectUnsent(call, decision);
     }
   }
 
   /** Decides whether to send, hold or fail the call at the front of a queue. */
   #decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
-    if (this.keeper.pacing.extendIfPaced(call)) return 'send';
+    if (this.handler.pacing.extendIfPaced(call)) return 'send';
     if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
     if (this.#background.has(call.traffic)) return 'send';
     if (this.#blocked.size >= BLOCKED_MAX) return 'hold';
@@ -262,7 +262,7 @@ export class AdmissionQueue {
     const { maxInFlight, maxInFlightBytes } = this.options;
     if (this.inFlight === 0) return true;
     if ((this.#background.get(call.traffic)?.inFlight ?? Infinity) < RESERVED_CALLS) return true;
-    if (isLarge(call) && !this.#large.hasRoom) return false;
+    if (isLarge(call) && !this.#large.hasCapacity) return false;
     return this.inFlight < maxInFlight && this.#inFlightBytes + call.bytes <= maxInFlightBytes;
   }
 }
@@ -329,7 +329,7 @@ class LargeWriteQueue {
   }
 
   /** Whether another large write may start. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.pace.inFlightBytes < LARGE_IN_FLIGHT_BYTES;
   }
 

@@ -36,14 +36,14 @@ export function classifyReply(reply: Reply): AttemptOutcome {
 }
 
 /** Records the `retryAfterMs` of a throttled or overloaded node, so that reads avoid the node for that long. */
-export function notePushback({ carrier }: Attempt, { code, retryAfterMs }: ErrorDetails, nowMs: number): void {
+export function savePushback({ channel }: Attempt, { code, retryAfterMs }: ErrorDetails, nowMs: number): void {
   if (retryAfterMs === undefined || (code !== 'THROTTLED' && code !== 'OVERLOADED')) return;
-  carrier.heldUntilMs = Math.max(carrier.heldUntilMs, nowMs + retryAfterMs);
+  channel.heldUntilMs = Math.max(channel.heldUntilMs, nowMs + retryAfterMs);
 }
 
 /** Records the outcome of an attempt. Returns false if an outcome was already recorded. */
 export function report(attempt: Attempt, verdict: AttemptOutcome, nowMs: number, hedging: Hedging): boolean {
-  const { lease, carrier, call } = attempt;
+  const { lease, channel, call } = attempt;
   if (lease === null) return false;
   attempt.lease = null;
   const latencyMs = nowMs - attempt.sentMs;
@@ -52,28 +52,28 @@ export function report(attempt: Attempt, verdict: AttemptOutcome, nowMs: number,
       lease.succeed(nowMs);
       // Clear the node's "no quorum" mark only after the mark has expired. A success that arrives sooner may have been
       // produced before the node lost its quorum.
-      if (nowMs >= carrier.cutOffUntilMs) carrier.cutOffUntilMs = -Infinity;
+      if (nowMs >= channel.cutOffUntilMs) channel.cutOffUntilMs = -Infinity;
       // Time spent waiting for a reservation says nothing about the node's speed.
-      if (call.isReserving) carrier.load.abandoned();
-      else carrier.load.answered(latencyMs, nowMs);
+      if (call.isReserving) channel.load.abandoned();
+      else channel.load.answered(latencyMs, nowMs);
       if (attempt.previous === null && !call.isReserving) hedging.observe(call, latencyMs, nowMs);
       return true;
     case 'refused':
       lease.succeed(nowMs);
-      carrier.load.abandoned();
+      channel.load.abandoned();
       return true;
     case 'failed':
       lease.fail(nowMs);
-      carrier.load.answered(latencyMs, nowMs);
+      channel.load.answered(latencyMs, nowMs);
       if (attempt.previous === null) hedging.observe(call, latencyMs, nowMs);
       return true;
     case 'lost':
       lease.fail(nowMs);
-      carrier.load.abandoned();
+      channel.load.abandoned();
       return true;
     case 'nothing':
       lease.release(nowMs);
-      carrier.load.abandoned();
+      channel.load.abandoned();
       return true;
   }
 }

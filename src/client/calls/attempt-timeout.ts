@@ -39,14 +39,14 @@ export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls:
  * a node with a faster link.
  */
 export function isLate(
-  { call, carrier, sentMs, waitLimitMs }: Attempt,
+  { call, channel, sentMs, waitLimitMs }: Attempt,
   attemptTimeoutMs: number,
   nowMs: number,
 ): boolean {
-  if (nowMs - carrier.progressMs < attemptTimeoutMs && nowMs - sentMs < call.deadlineMs - nowMs) return false;
+  if (nowMs - channel.progressMs < attemptTimeoutMs && nowMs - sentMs < call.deadlineMs - nowMs) return false;
   const isLast = call.tries >= RETRY_ATTEMPTS;
-  const sinceMs = call.mutates ? sentMs : Math.max(sentMs, carrier.largeMs);
-  return nowMs - sinceMs >= (carrier.isSilent && !isLast ? attemptTimeoutMs : waitLimitMs);
+  const sinceMs = call.mutates ? sentMs : Math.max(sentMs, channel.largeMs);
+  return nowMs - sinceMs >= (channel.isSilent && !isLast ? attemptTimeoutMs : waitLimitMs);
 }
 
 /** Returns when to check the call's attempts next. Attempts with an extended timeout are checked at each heartbeat. */

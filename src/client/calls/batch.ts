@@ -44,7 +44,7 @@ export function runBatch<R>(
 ): Promise<Entry<R>[]> {
   const entries = new Array<Entry<R>>(keys.length);
   const estimator = new BacklogEstimator();
-  let [started, ended, isFilling, isSequel] = [0, 0, false, false];
+  let [started, ended, isFilling, continuesBatch] = [0, 0, false, false];
   let limit = ENTRIES_IN_FLIGHT;
   const leftMs = (): number => (transfers?.extended(deadlineMs) ?? deadlineMs) - now();
   return new Promise((resolve) => {
@@ -55,7 +55,7 @@ export function runBatch<R>(
       const concurrency = started - ended;
       // Once part of the batch has been sent, the remaining entries wait for an open circuit breaker instead of failing
       // fast.
-      isSequel ||= concurrency > 1;
+      continuesBatch ||= concurrency > 1;
       const end = (entry: Entry<R>): void => {
         // An entry that is refused while it is being started says nothing about the cluster's speed.
         if (!isFilling) estimator.record(now() - startedMs, Math.max(concurrency, started - ended));
@@ -68,7 +68,13 @@ export function runBatch<R>(
       const reject = (error: FulcrumError): void => end({ key, ok: false, result: undefined, error });
       const answer = (result: R): void => end({ key, ok: true, result, error: undefined });
       try {
-        start(index, { resolve: answer, reject, isSequel, isExtendable: transfers !== undefined, traffic: 'batch' });
+        start(index, {
+          resolve: answer,
+          reject,
+          continuesBatch,
+          isExtendable: transfers !== undefined,
+          traffic: 'batch',
+        });
       } catch (error) {
         if (!(error instanceof FulcrumError)) throw error;
         reject(error);
@@ -85,7 +91,7 @@ export function runBatch<R>(
       if (ended === keys.length) resolve(entries);
     };
     fill();
-    isSequel = true;
+    continuesBatch = true;
   });
 }
 

@@ -32,7 +32,7 @@ export interface Waiter<R> {
   resolve(result: R, reply: Reply): void;
   reject(error: FulcrumError): void;
   /** True if the call belongs to a batch that has already started. */
-  readonly isSequel?: boolean;
+  readonly continuesBatch?: boolean;
   /** True if a slow transfer may extend the call's deadline. */
   readonly isExtendable?: boolean;
   /** The queue in which the call waits. Default: `application`. */
@@ -90,7 +90,7 @@ export class GetCall extends Call {
     this.waiter.reject(error);
   }
 
-  override timeIn(reply: Reply): Micros {
+  override newestTimeIn(reply: Reply): Micros {
     return reply.kind === 'value' ? newestTime(reply) : 0;
   }
 
@@ -128,8 +128,8 @@ export class MutateCall extends Call {
     return this.write.level;
   }
 
-  override isSupportedBy(carrier: AttemptChannel): boolean {
-    return this.write.mutation.kind !== 'increment' || carrier.supportsIncrements;
+  override isSupportedBy(channel: AttemptChannel): boolean {
+    return this.write.mutation.kind !== 'increment' || channel.supportsIncrements;
   }
 
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
@@ -166,7 +166,7 @@ export class MutateCall extends Call {
     this.#operation = undefined;
   }
 
-  override startOver(): boolean {
+  override restartWithNewId(): boolean {
     if (this.#restarts === WRITE_RESTARTS_MAX) return false;
     this.#restarts += 1;
     this.tries -= 1;
@@ -175,7 +175,7 @@ export class MutateCall extends Call {
     return true;
   }
 
-  override timeIn(reply: Reply): Micros {
+  override newestTimeIn(reply: Reply): Micros {
     return reply.kind === 'mutated' ? newestTime(reply) : 0;
   }
 
@@ -217,8 +217,8 @@ export class ScanCall extends Call {
     return 'listing of keys';
   }
 
-  override isSupportedBy(carrier: AttemptChannel): boolean {
-    return carrier.coordinatesScans;
+  override isSupportedBy(channel: AttemptChannel): boolean {
+    return channel.coordinatesScans;
   }
 
   request(timeoutMs: number): Request {
@@ -236,7 +236,7 @@ export class ScanCall extends Call {
     this.waiter.reject(error);
   }
 
-  override timeIn(reply: Reply): Micros {
+  override newestTimeIn(reply: Reply): Micros {
     return reply.kind === 'page' ? reply.items.reduce((time, item) => Math.max(time, newestTime(item)), 0) : 0;
   }
 

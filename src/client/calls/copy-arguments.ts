@@ -24,7 +24,7 @@ function copyOf(value: unknown, copies: Map<object, object>, depth: number): unk
   if (typeof value !== 'object' || value === null || depth > NESTING_MAX) return value;
   if (copies.has(value)) return copies.get(value);
   if (ArrayBuffer.isView(value)) return copyOfView(value);
-  const copy = shellOf(value);
+  const copy = emptyCopyOf(value);
   if (copy === undefined) return value;
   copies.set(value, copy);
   const inner = (item: unknown): unknown => copyOf(item, copies, depth + 1);
@@ -43,7 +43,7 @@ function copyOf(value: unknown, copies: Map<object, object>, depth: number): unk
  * Creates the object that a deep copy starts from, such as an empty array or Map. Returns undefined for unsupported
  * classes.
  */
-function shellOf(value: object): object | undefined {
+function emptyCopyOf(value: object): object | undefined {
   if (Array.isArray(value)) return new Array<unknown>(value.length);
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null || Object.getPrototypeOf(prototype) === null) return Object.create(prototype) as object;

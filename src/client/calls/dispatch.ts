@@ -98,8 +98,12 @@ export class Dispatch {
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };
     const [plain, signal] = [writeOf(mutation, above, options, defaults), signalOf(options)];
     const write = reservation === undefined ? plain : { ...plain, reservation };
-    const told = this.cache?.watch(key, mutation, waiter, write.name !== null) ?? waiter;
-    this.#start(new MutateCall(key, deadlineMs, write, this.tap?.write(key, write, told) ?? told), waiter, signal);
+    const effectiveWaiter = this.cache?.watch(key, mutation, waiter, write.name !== null) ?? waiter;
+    this.#start(
+      new MutateCall(key, deadlineMs, write, this.tap?.write(key, write, effectiveWaiter) ?? effectiveWaiter),
+      waiter,
+      signal,
+    );
   }
 
   /** Releases a reservation or observes a write. Failures are ignored. */
@@ -113,15 +117,15 @@ export class Dispatch {
   }
 
   /** Sends one request that looks up the outcome of an earlier write. */
-  look(
+  lookUp(
     key: string,
-    sought: WriteRef,
+    writeRef: WriteRef,
     level: Level,
     options: CallOptions,
     deadlineMs: number,
-  ): ReturnType<ResolveDeps['look']> {
+  ): ReturnType<ResolveDeps['lookUp']> {
     return new Promise((resolve, reject) => {
-      this.engine.start(new ResolveCall(key, deadlineMs, sought, level, { resolve, reject }), signalOf(options));
+      this.engine.start(new ResolveCall(key, deadlineMs, writeRef, level, { resolve, reject }), signalOf(options));
     });
   }
 
@@ -153,10 +157,10 @@ export class Dispatch {
 
   #start(
     call: Call,
-    { isSequel = false, isExtendable, traffic = 'application' }: Waiter<never>,
+    { continuesBatch = false, isExtendable, traffic = 'application' }: Waiter<never>,
     signal: AbortSignal | undefined,
   ): void {
-    call.isSequel = isSequel;
+    call.continuesBatch = continuesBatch;
     call.traffic = traffic;
     this.engine.start(call, signal, isExtendable);
   }

@@ -29,8 +29,8 @@ import { NodePool, type NodesSettings } from '../nodes/node-pool.js';
 import type { RetryBudgetOptions } from '../resilience/retry-budget.js';
 import { toAnswerError } from '../results.js';
 import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } from './attempt-timeout.js';
-import { noteRefusal, Retries, type FailureReason } from './retries.js';
-import { Straggler, Stragglers, notePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
+import { recordRefusal, Retries, type FailureReason } from './retries.js';
+import { Straggler, Stragglers, savePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
 import { Pacing, isRateLimit, type PacingOptions } from './pacing.js';
 import { SlowTransfers } from './slow-transfers.js';
 
@@ -64,30 +64,30 @@ export class Engine implements AttemptSink, AdmissionHandler {
   #closed: Promise<void> | undefined;
   #drained: (() => void) | undefined;
   /** The last event loop iteration in which a reply was used to mark replicas as alive. */
-  #noticedTurn = -1;
+  #livenessTurn = -1;
 
-  constructor(options: EngineOptions, parts: EngineDeps) {
+  constructor(options: EngineOptions, deps: EngineDeps) {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
-    this.events = new Events(parts.clock);
-    this.#clock = new CachedClock(parts.clock);
-    this.#observers = new Observers(options, parts.clock, () => this.nodes.clusterName);
-    this.#time = new ClusterClock(parts.client, () => parts.random.hex64());
-    this.#deadlines = new TimerWheel<Call | Straggler>(parts.clock, (entry) => this.#expired(entry));
+    this.events = new Events(deps.clock);
+    this.#clock = new CachedClock(deps.clock);
+    this.#observers = new Observers(options, deps.clock, () => this.nodes.clusterName);
+    this.#time = new ClusterClock(deps.client, () => deps.random.hex64());
+    this.#deadlines = new TimerWheel<Call | Straggler>(deps.clock, (entry) => this.#expired(entry));
     this.pacing = new Pacing(options, {
-      ...parts,
+      ...deps,
       deadlines: this.#deadlines,
       otherReplica: (call) => this.nodes.routeHedge(call, this.now()),
       retried: (call, reason, pauseMs) => this.#observers.retried(this.events, call, reason, pauseMs),
-      send: (call, carrier) => this.#attempt(call, this.exactNow(), carrier),
+      send: (call, channel) => this.#attempt(call, this.exactNow(), channel),
       fail: (call, error) => this.#reject(call, failures.outcomeOf(call, error)),
     });
     this.transfers = new SlowTransfers(options.attemptTimeoutMs, this.pacing.waits);
-    this.#admission = new AdmissionQueue(options, parts.clock, this.events, this);
-    this.#retries = new Retries(options.retryBudget, parts.random);
+    this.#admission = new AdmissionQueue(options, deps.clock, this.events, this);
+    this.#retries = new Retries(options.retryBudget, deps.random);
     this.#hedging = new Hedging(options.hedge);
-    this.#linger = new FrameBatcher(options.lingerMs, parts.clock);
+    this.#linger = new FrameBatcher(options.lingerMs, deps.clock);
     const shared = { sink: this, events: this.events, breaker: options.breaker, linger: this.#linger };
-    this.nodes = new NodePool(options, { ...parts, ...shared }, this.#time);
+    this.nodes = new NodePool(options, { ...deps, ...shared }, this.#time);
   }
 
   /** Returns the monotonic time, which may be cached from earlier in this event loop iteration. */
@@ -101,8 +101,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   /** Gives later writes a timestamp above `time`, unless `time` is beyond the allowed clock skew. */
-  follow(time: Micros): void {
-    this.#time.follow(time, this.now());
+  advancePast(time: Micros): void {
+    this.#time.advancePast(time, this.now());
   }
 
   /** @param isExtendable - whether the call is a bulk call with the default timeout, which a slow transfer extends */
@@ -168,25 +168,25 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   replied(attempt: Attempt, reply: Reply): void {
     const { call } = attempt;
-    const wasOut = this.#report(attempt, classifyReply(reply));
+    const wasInFlight = this.#report(attempt, classifyReply(reply));
     this.pacing.replied(attempt, reply, this.now());
     this.transfers.replied(attempt, reply, this.now());
     if (call.phase === 'ended') return;
-    if (reply.kind === 'error') return this.#refused(attempt, reply, wasOut);
-    this.#time.follow(call.timeIn(reply), this.now());
-    if (this.#noticedTurn !== this.#clock.turn) this.#recordLiveReplicas(reply);
+    if (reply.kind === 'error') return this.#refused(attempt, reply, wasInFlight);
+    this.#time.advancePast(call.newestTimeIn(reply), this.now());
+    if (this.#livenessTurn !== this.#clock.turn) this.#recordLiveReplicas(reply);
     if (call.answer(reply)) {
       if (attempt.isHedge) this.#observers.meters.hedgesWon += 1;
       this.#retries.succeeded();
       this.#finish(call);
-    } else if (wasOut) this.#attemptFailed(call, failures.wrongAnswer(call, attempt.carrier.name, reply.kind));
+    } else if (wasInFlight) this.#attemptFailed(call, failures.wrongAnswer(call, attempt.channel.name, reply.kind));
   }
 
   lost(attempt: Attempt, sent: boolean, reason: Error): void {
-    const { call, carrier } = attempt;
+    const { call, channel } = attempt;
     if (!this.#report(attempt, sent ? 'lost' : 'nothing') || call.phase === 'ended') return;
     if (!sent) call.tries -= 1;
-    this.#attemptFailed(call, failures.connectionLost(call, carrier.name, sent, reason), sent ? 'elsewhere' : 'unsent');
+    this.#attemptFailed(call, failures.connectionLost(call, channel.name, sent, reason), sent ? 'elsewhere' : 'unsent');
   }
 
   expired({ call }: Attempt): void {
@@ -195,59 +195,59 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   /** @param granted - the node at which the call's turn has come, after a wait for its rate limit */
   #attempt(call: Call, now = this.now(), granted?: AttemptChannel): void {
-    const carrier = granted ?? this.nodes.route(call, now);
-    if (granted === undefined && carrier !== undefined && this.pacing.holds(call, carrier, now)) return;
+    const channel = granted ?? this.nodes.route(call, now);
+    if (granted === undefined && channel !== undefined && this.pacing.holds(call, channel, now)) return;
     call.tries += 1;
-    if (carrier !== undefined && !call.isSupportedBy(carrier)) return this.#reject(call, failures.unsupported(call));
-    if (carrier !== undefined) return void this.#send(call, carrier, now);
+    if (channel !== undefined && !call.isSupportedBy(channel)) return this.#reject(call, failures.unsupported(call));
+    if (channel !== undefined) return void this.#send(call, channel, now);
     const refusal = this.nodes.refusal(call, now);
     // A new call fails fast on open breakers. A call that has already started waits for them until its deadline.
-    if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.isSequel) {
+    if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.continuesBatch) {
       // A burst of calls can open the circuit breakers of healthy nodes. So a call that was queued waits for the
       // breakers to close, unless those nodes are disconnected.
       const missing = this.nodes.members.filter(({ id }) => refusal.missing?.includes(id) === true);
       if (!call.wasQueued || missing.some(({ pipe }) => pipe?.open !== true)) return this.#reject(call, refusal);
       this.#admission.block(call);
     }
-    if (this.nodes.mayReturn(call, now)) call.tries -= 1;
+    if (this.nodes.mayRecoverSoon(call, now)) call.tries -= 1;
     this.#retryOrFail(call, refusal, 'nobody');
   }
 
-  #send(call: Call, carrier: AttemptChannel, now: number): Attempt {
+  #send(call: Call, channel: AttemptChannel, now: number): Attempt {
     const leftMs = call.deadlineMs - now;
     const waitLimitMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
     const timeoutMs = timeForNode(Math.min(waitLimitMs, leftMs));
-    const attempt = new Attempt(call, carrier, call.request(timeoutMs, now, this.#time), waitLimitMs, call.last);
-    if (!carrier.keepsReservations) attempt.request = withoutReservation(attempt.request);
-    if (call.hasCountedError && carrier.countsRetries) attempt.request = { ...attempt.request, isRetry: true };
+    const attempt = new Attempt(call, channel, call.request(timeoutMs, now, this.#time), waitLimitMs, call.last);
+    if (!channel.keepsReservations) attempt.request = withoutReservation(attempt.request);
+    if (call.hasCountedError && channel.countsRetries) attempt.request = { ...attempt.request, isRetry: true };
     call.hasCountedError = false;
-    const leave = carrier.breaker.tryAcquire(now);
-    if (!leave.granted) throw new Error(`node ${carrier.name} was chosen although its breaker is open`);
-    attempt.lease = leave;
-    carrier.load.started();
+    const permit = channel.breaker.tryAcquire(now);
+    if (!permit.granted) throw new Error(`node ${channel.name} was chosen although its breaker is open`);
+    attempt.lease = permit;
+    channel.load.started();
     call.last = attempt;
     call.phase = 'asked';
     this.#observers.meters.attempts += 1;
     this.#linger.began(attempt);
-    carrier.send(attempt);
+    channel.send(attempt);
     return attempt;
   }
 
-  #refused(attempt: Attempt, reply: ErrorReply, wasOut: boolean): void {
+  #refused(attempt: Attempt, reply: ErrorReply, wasInFlight: boolean): void {
     const { call } = attempt;
     const { error } = reply;
-    notePushback(attempt, error, this.now());
-    const isCutOff = this.nodes.noteCutOff(attempt, error, this.now());
+    savePushback(attempt, error, this.now());
+    const isCutOff = this.nodes.recordCutOff(attempt, error, this.now());
     if (error.definite) call.unresolved -= 1;
     call.hasCountedError = error.code !== 'THROTTLED' && error.reason !== 'stopping';
     if (isRateLimit(error) && !hasPendingAttempt(call)) this.#retries.ended(call);
     if (failures.isAnswer(error.code)) {
       this.#retries.succeeded();
       this.#reject(call, toAnswerError(reply));
-    } else if (!wasOut || hasPendingAttempt(call)) return;
+    } else if (!wasInFlight || hasPendingAttempt(call)) return;
     else if (isRateLimit(error)) this.pacing.retry(attempt, error, this.now());
-    else if (error.code === 'TOO_OLD') this.#startOver(call, new FulcrumError(error));
-    else this.#retryOrFail(call, new FulcrumError(error), noteRefusal(call, error, isCutOff));
+    else if (error.code === 'TOO_OLD') this.#restartWithNewId(call, new FulcrumError(error));
+    else this.#retryOrFail(call, new FulcrumError(error), recordRefusal(call, error, isCutOff));
   }
 
   /**
@@ -255,10 +255,10 @@ export class Engine implements AttemptSink, AdmissionHandler {
    * duplicates (docs/protocol.md rule 7c). Retries with a newer ID if no attempt can have been applied, and otherwise
    * fails the call.
    */
-  #startOver(call: Call, failure: FulcrumError): void {
-    const isAbove = failure.floor === undefined || this.#time.follow(failure.floor, this.now());
+  #restartWithNewId(call: Call, failure: FulcrumError): void {
+    const isAbove = failure.floor === undefined || this.#time.advancePast(failure.floor, this.now());
     const mayTry = call.unresolved === 0 && isAbove && this.now() < call.deadlineMs;
-    if (mayTry && call.startOver()) this.#attempt(call);
+    if (mayTry && call.restartWithNewId()) this.#attempt(call);
     else this.#reject(call, failures.outcomeOf(call, failure));
   }
 
@@ -270,7 +270,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   #retryOrFail(call: Call, failure: FulcrumError, why: FailureReason = 'refused'): void {
     const pauseMs = this.#retries.next(call, failure, why, this.now(), this.#admission.inFlight);
     if (pauseMs === undefined) return this.#reject(call, failures.outcomeOf(call, failure));
-    if (!call.isOwing && why !== 'nobody') this.#observers.retried(this.events, call, failure, pauseMs);
+    if (!call.awaitsRetryBudget && why !== 'nobody') this.#observers.retried(this.events, call, failure, pauseMs);
     if (pauseMs === 0) return this.#attempt(call);
     call.phase = 'pausing';
     this.#deadlines.schedule(call, this.now() + pauseMs);
@@ -280,7 +280,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (entry instanceof Straggler) {
       this.#stragglers.drop(entry);
       this.#report(entry.attempt, 'failed');
-      entry.attempt.carrier.forget(entry.attempt);
+      entry.attempt.channel.forget(entry.attempt);
     } else if (entry.phase === 'paced') this.pacing.expire(entry);
     else if (entry.phase === 'inLine' && this.pacing.extendIfPaced(entry)) this.wait(entry);
     else if (entry.phase === 'inLine') this.rejectUnsent(entry, failures.outOfTime(entry));
@@ -301,7 +301,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
       late = attempt;
       if (isLate(attempt, this.#attemptTimeoutMs, now)) this.#report(attempt, 'failed');
     }
-    const failure = (): FulcrumError => failures.unanswered(call, late.carrier.name, now - late.sentMs);
+    const failure = (): FulcrumError => failures.unanswered(call, late.channel.name, now - late.sentMs);
     if (now >= call.deadlineMs) return this.#reject(call, failures.outcomeOf(call, failure()));
     if (!hasPendingAttempt(call)) return this.#retryOrFail(call, failure(), 'late');
     this.#hedge(call, now);
@@ -313,14 +313,14 @@ export class Engine implements AttemptSink, AdmissionHandler {
     const delayMs = this.#hedging.delayMs(call, now);
     const waitedMs = now - oldestSentMs(call);
     if (delayMs === undefined || waitedMs < delayMs) return;
-    const carrier = this.nodes.routeHedge(call, now);
+    const channel = this.nodes.routeHedge(call, now);
     call.hedges += 1;
-    if (carrier === undefined || !call.isSupportedBy(carrier) || this.pacing.limits(carrier, now)) return;
+    if (channel === undefined || !call.isSupportedBy(channel) || this.pacing.limits(channel, now)) return;
     if (!this.#retries.tryHedge(call, this.#admission.inFlight)) return;
-    const { name: node } = carrier;
+    const { name: node } = channel;
     if (this.events.isHeard) this.events.emit({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
     this.#observers.meters.hedges += 1;
-    this.#send(call, carrier, now).isHedge = true;
+    this.#send(call, channel, now).isHedge = true;
   }
 
   /** Sets the call's timer to the earliest of its attempt timeout, hedge time and deadline. */
@@ -363,7 +363,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     const straggler = isPending(attempt) && attempt.sentMs > 0 ? this.#stragglers.take(attempt) : undefined;
     if (straggler !== undefined) return this.#deadlines.schedule(straggler, attempt.sentMs + attempt.waitLimitMs);
     this.#report(attempt, 'nothing');
-    attempt.carrier.forget(attempt);
+    attempt.channel.forget(attempt);
   }
 
   #report(attempt: Attempt, verdict: AttemptOutcome): boolean {
@@ -375,7 +375,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   /** Marks the replicas that took part in this reply as alive. Runs at most once per event loop iteration. */
   #recordLiveReplicas(reply: Reply): void {
-    this.#noticedTurn = this.#clock.turn;
+    this.#livenessTurn = this.#clock.turn;
     if (reply.kind === 'value' || reply.kind === 'mutated') this.nodes.answeredBy(reply.receipt.replicas, this.now());
   }
 

@@ -46,7 +46,7 @@ export class NodePacer {
 
   /** @param refusal - the node's latest refusal, which is the error of the calls that cannot wait */
   constructor(
-    readonly carrier: AttemptChannel,
+    readonly channel: AttemptChannel,
     public refusal: ErrorDetails,
     private readonly deps: PacerDeps,
   ) {}
@@ -60,7 +60,7 @@ export class NodePacer {
   }
 
   isUsable(nowMs: number): boolean {
-    const { ready, isSilent, breaker, cutOffUntilMs } = this.carrier;
+    const { ready, isSilent, breaker, cutOffUntilMs } = this.channel;
     return ready && !isSilent && nowMs >= cutOffUntilMs && breaker.isAvailable(nowMs);
   }
 

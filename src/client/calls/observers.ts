@@ -34,7 +34,7 @@ export class Observers {
   retried(events: Events, call: Call, reason: FulcrumError, pauseMs: number): void {
     this.meters.retries += 1;
     if (!events.isHeard) return;
-    const node = call.last?.carrier.name;
+    const node = call.last?.channel.name;
     events.emit({ kind: 'retry', operation: call.title, node, attempt: call.tries, pauseMs, reason });
   }
 
@@ -106,8 +106,8 @@ class Ended implements CallEnd {
   get attributes(): Attributes {
     const { tries, hedges, last } = this.call;
     const attributes: Record<string, string | number> = { 'fulcrum.attempts': tries, 'fulcrum.hedges': hedges };
-    if (last !== null) attributes['fulcrum.node'] = last.carrier.name;
-    const server = parseAddress(last?.carrier.address);
+    if (last !== null) attributes['fulcrum.node'] = last.channel.name;
+    const server = parseAddress(last?.channel.address);
     if (server !== undefined) {
       attributes['server.address'] = server.host;
       attributes['server.port'] = server.port;

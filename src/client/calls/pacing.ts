@@ -19,7 +19,7 @@ interface PacingDeps extends Omit<PacerDeps, 'release'> {
   readonly otherReplica: (call: Call) => AttemptChannel | undefined;
   readonly retried: (call: Call, reason: FulcrumError, pauseMs: number) => void;
   /** Sends the call to the node, or routes it again if no node is given. */
-  readonly send: (call: Call, carrier: AttemptChannel | undefined) => void;
+  readonly send: (call: Call, channel: AttemptChannel | undefined) => void;
   readonly fail: (call: Call, error: FulcrumError) => void;
 }
 
@@ -46,55 +46,55 @@ export class Pacing {
   extendIfPaced(call: Call): boolean {
     if (call.restartedTimeoutMs === 0) return false;
     const nowMs = this.deps.clock.monotonicMs();
-    const isPaced = [...this.#pacers.keys()].some((carrier) => this.limits(carrier, nowMs));
+    const isPaced = [...this.#pacers.keys()].some((channel) => this.limits(channel, nowMs));
     if (isPaced) call.restartTimeout(nowMs);
     return isPaced;
   }
 
-  limits(carrier: AttemptChannel, nowMs: number): boolean {
-    const pacer = this.#pacers.get(carrier);
+  limits(channel: AttemptChannel, nowMs: number): boolean {
+    const pacer = this.#pacers.get(channel);
     if (pacer === undefined) return false;
     if (!pacer.isIdle(nowMs)) return pacer.isUsable(nowMs);
-    this.#pacers.delete(carrier);
+    this.#pacers.delete(channel);
     return false;
   }
 
   /** Takes over a call whose node is limiting this client. Returns false if the call can be sent now. */
-  holds(call: Call, carrier: AttemptChannel, nowMs: number): boolean {
+  holds(call: Call, channel: AttemptChannel, nowMs: number): boolean {
     // A lease renewal queues only once it is refused, because the pause may be for a far more expensive call.
-    if (call.traffic === 'lease' || !this.limits(carrier, nowMs)) return false;
-    this.#hold(call, carrier, nowMs);
+    if (call.traffic === 'lease' || !this.limits(channel, nowMs)) return false;
+    this.#hold(call, channel, nowMs);
     return true;
   }
 
   replied(attempt: Attempt, reply: Reply, nowMs: number): void {
     if (classifyReply(reply) === 'answered') this.waits.answered(attempt, nowMs);
     if (reply.kind === 'error' && isRateLimit(reply.error)) this.#refused(attempt, reply.error, nowMs);
-    else this.#pacers.get(attempt.carrier)?.accepted();
+    else this.#pacers.get(attempt.channel)?.accepted();
   }
 
   /** Continues a call that a rate limit refused. A read moves to a replica with capacity, and other calls wait. */
   retry(attempt: Attempt, error: ErrorDetails, nowMs: number): void {
-    const { call, carrier } = attempt;
+    const { call, channel } = attempt;
     const other = call.operation === 'get' && call.target === null ? this.deps.otherReplica(call) : undefined;
     const moves = other !== undefined && !this.limits(other, nowMs);
     if (!call.wasPaced) this.deps.retried(call, new FulcrumError(error), moves ? 0 : (error.retryAfterMs ?? 0));
     if (!attempt.isHedge) call.tries -= 1;
     if (call.last === attempt) call.last = attempt.previous;
     if (moves) this.#send(call, other);
-    else this.#hold(call, carrier, nowMs);
+    else this.#hold(call, channel, nowMs);
   }
 
-  #refused({ call, carrier }: Attempt, refusal: ErrorDetails, nowMs: number): void {
+  #refused({ call, channel }: Attempt, refusal: ErrorDetails, nowMs: number): void {
     const pacer =
-      this.#pacers.get(carrier) ?? new NodePacer(carrier, refusal, { ...this.deps, release: this.#release });
-    this.#pacers.set(carrier, pacer);
+      this.#pacers.get(channel) ?? new NodePacer(channel, refusal, { ...this.deps, release: this.#release });
+    this.#pacers.set(channel, pacer);
     pacer.refused(call, refusal, nowMs);
   }
 
   /** Queues a call for a node that limits this client, or fails the call if it cannot wait for the pause to end. */
-  #hold(call: Call, carrier: AttemptChannel, nowMs: number): void {
-    const pacer = this.#pacers.get(carrier)!;
+  #hold(call: Call, channel: AttemptChannel, nowMs: number): void {
+    const pacer = this.#pacers.get(channel)!;
     const latestMs = this.waits.latestMs(call);
     if (pacer.pausedUntilMs > latestMs || (call.wasPaced && pacer.isStalled(nowMs))) return this.#fail(call, pacer);
     call.phase = 'paced';
@@ -122,15 +122,15 @@ export class Pacing {
 
   readonly #release = (call: Call, pacer: NodePacer): void => {
     const nowMs = this.deps.clock.monotonicMs();
-    if (this.waits.resume(call, nowMs)) this.#send(call, pacer.isUsable(nowMs) ? pacer.carrier : undefined);
+    if (this.waits.resume(call, nowMs)) this.#send(call, pacer.isUsable(nowMs) ? pacer.channel : undefined);
     else this.#fail(call, pacer);
   };
 
-  #send(call: Call, carrier: AttemptChannel | undefined): void {
+  #send(call: Call, channel: AttemptChannel | undefined): void {
     this.deps.deadlines.cancel(call);
     // An operation ID from before the wait may be older than the history that the key's replicas keep.
     if (call.unresolved === 0) call.discardOperation();
-    this.deps.send(call, carrier);
+    this.deps.send(call, channel);
   }
 
   #fail(call: Call, { refusal }: NodePacer): void {

@@ -60,7 +60,7 @@ export class ResolveCall extends Call {
   constructor(
     key: string,
     deadlineMs: number,
-    private readonly sought: WriteRef,
+    private readonly writeRef: WriteRef,
     readonly level: Level,
     private readonly waiter: { resolve(found: MutateResult | FulcrumError): void; reject(error: FulcrumError): void },
   ) {
@@ -78,7 +78,8 @@ export class ResolveCall extends Call {
   }
 
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
-    const [id, name] = 'name' in this.sought ? [clock.mint(nowMs), this.sought.name] : [this.sought.operation.id, null];
+    const [id, name] =
+      'name' in this.writeRef ? [clock.mint(nowMs), this.writeRef.name] : [this.writeRef.operation.id, null];
     const operation = makeOperation(id, 'consensus', LOOK_UP);
     return { kind: 'mutate', key: this.key, level: this.level, operation, name, timeoutMs };
   }
@@ -94,12 +95,12 @@ export class ResolveCall extends Call {
    * failed.
    */
   fail(error: FulcrumError): void {
-    const told = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
-    if (isOutcome(told)) this.waiter.resolve(told);
-    else this.waiter.reject(told);
+    const reported = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
+    if (isOutcome(reported)) this.waiter.resolve(reported);
+    else this.waiter.reject(reported);
   }
 
-  override timeIn(reply: Reply): Micros {
+  override newestTimeIn(reply: Reply): Micros {
     return reply.kind === 'mutated' ? reply.accepted.time : 0;
   }
 
@@ -116,36 +117,36 @@ function isOutcome({ code }: FulcrumError): boolean {
 
 export interface ResolveDeps {
   /** Looks the write up once. Rejects if the lookup itself fails. */
-  look(sought: WriteRef, level: Level): Promise<MutateResult | FulcrumError>;
+  lookUp(writeRef: WriteRef, level: Level): Promise<MutateResult | FulcrumError>;
   /** The number of replicas of the key. */
   readonly replicas: number;
 }
 
-export async function resolve(key: string, sought: WriteRef, parts: ResolveDeps): Promise<Resolution> {
-  const first = await parts.look(sought, 'QUORUM');
+export async function resolve(key: string, writeRef: WriteRef, deps: ResolveDeps): Promise<Resolution> {
+  const first = await deps.lookUp(writeRef, 'QUORUM');
   if (!(first instanceof FulcrumError)) {
     return { key, outcome: 'applied', version: first.version, receipt: first.receipt, reason: undefined };
   }
   if (first.code !== 'CONDITION_FAILED') return unknown(key, withoutNestedClaim(first.message));
-  const isLatency = 'operation' in sought && sought.operation.form !== 'consensus';
-  if (!isLatency) return { key, outcome: 'notApplied', version: undefined, receipt: first.receipt, reason: undefined };
-  return resolveOnAllReplicas(key, sought, parts);
+  const isLww = 'operation' in writeRef && writeRef.operation.form !== 'consensus';
+  if (!isLww) return { key, outcome: 'notApplied', version: undefined, receipt: first.receipt, reason: undefined };
+  return resolveOnAllReplicas(key, writeRef, deps);
 }
 
 /**
  * Resolves a last-writer-wins write that the majority does not have. Any single replica can apply such a write, so it
  * is `notApplied` only after every replica has stored a newer state.
  */
-async function resolveOnAllReplicas(key: string, sought: WriteRef, parts: ResolveDeps): Promise<Resolution> {
+async function resolveOnAllReplicas(key: string, writeRef: WriteRef, deps: ResolveDeps): Promise<Resolution> {
   const reason =
     'a majority does not have the write, but a replica that did not answer may have applied it or may still apply it. ' +
     'Call resolve again when that replica is reachable';
-  const last = await parts.look(sought, 'ALL').catch((error: unknown) => {
+  const last = await deps.lookUp(writeRef, 'ALL').catch((error: unknown) => {
     if (error instanceof FulcrumError && error.code !== 'ABORTED') return undefined;
     throw error;
   });
   const receipt = last instanceof FulcrumError && last.code === 'CONDITION_FAILED' ? last.receipt : undefined;
-  if (receipt === undefined || receipt.acks < parts.replicas) return unknown(key, reason);
+  if (receipt === undefined || receipt.acks < deps.replicas) return unknown(key, reason);
   return { key, outcome: 'notApplied', version: undefined, receipt, reason: undefined };
 }
 

@@ -41,15 +41,15 @@ export class Retries {
    * is exhausted, a call that a node refused waits one backoff period for a refill. A call that timed out or may have
    * been applied keeps waiting until its deadline.
    */
-  next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, underWay: number): number | undefined {
+  next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, inFlight: number): number | undefined {
     const leftMs = call.deadlineMs - nowMs;
     if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_MIN_TIME_MS / 2) return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
-    const isPaid = isFree(call, why) || this.#pay(call, causeOf(why, waits), underWay);
-    if (!isPaid && !call.isPatient && !waits) return undefined;
-    call.isOwing = !isPaid;
-    call.isPatient &&= isPaid;
-    if (isPaid && isImmediate(why)) return 0;
+    const isWithinBudget = isFree(call, why) || this.#chargeBudget(call, causeOf(why, waits), inFlight);
+    if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
+    call.awaitsRetryBudget = !isWithinBudget;
+    call.mayWaitForBudget &&= isWithinBudget;
+    if (isWithinBudget && isImmediate(why)) return 0;
     const pauseMs = why === 'nobody' ? NODE_POLL_MS : this.#pauseMs(call, failure);
     if (pauseMs + RETRY_MIN_TIME_MS > leftMs) return undefined;
     call.failure = failure;
@@ -57,14 +57,14 @@ export class Retries {
   }
 
   /** Returns whether a call whose backoff has ended has the budget and the time for another attempt. */
-  isDue({ isOwing, deadlineMs }: Call, nowMs: number): boolean {
-    return !isOwing && deadlineMs - nowMs >= RETRY_MIN_TIME_MS / 2;
+  isDue({ awaitsRetryBudget, deadlineMs }: Call, nowMs: number): boolean {
+    return !awaitsRetryBudget && deadlineMs - nowMs >= RETRY_MIN_TIME_MS / 2;
   }
 
-  tryHedge(call: Call, underWay: number): boolean {
-    const isPaid = this.#budget.tryHedge(underWay);
-    if (isPaid) call.extra += 1;
-    return isPaid;
+  tryHedge(call: Call, inFlight: number): boolean {
+    const isWithinBudget = this.#budget.tryHedge(inFlight);
+    if (isWithinBudget) call.extra += 1;
+    return isWithinBudget;
   }
 
   succeeded(): void {
@@ -78,11 +78,11 @@ export class Retries {
     call.extra = 0;
   }
 
-  #pay(call: Call, cause: RetryCause, underWay: number): boolean {
+  #chargeBudget(call: Call, cause: RetryCause, inFlight: number): boolean {
     this.ended(call);
-    const isPaid = this.#budget.tryRetry(underWay, cause);
-    if (isPaid) call.extra = 1;
-    return isPaid;
+    const isWithinBudget = this.#budget.tryRetry(inFlight, cause);
+    if (isWithinBudget) call.extra = 1;
+    return isWithinBudget;
   }
 
   /** Returns the backoff delay. It is at least 1 ms, because 0 means an immediate retry. */
@@ -95,7 +95,7 @@ export class Retries {
  * Classifies a refused attempt. A refusal from a node that is shutting down does not use up an attempt: the node is
  * about to close the connection, and behind a load balancer the next connection reaches another node.
  */
-export function noteRefusal(call: Call, { reason }: ErrorDetails, isCutOff: boolean): FailureReason {
+export function recordRefusal(call: Call, { reason }: ErrorDetails, isCutOff: boolean): FailureReason {
   if (isCutOff) return 'cutOff';
   if (reason !== 'stopping' || call.target !== null) return 'refused';
   call.tries -= 1;

@@ -170,9 +170,9 @@ function checkSecret(secret: unknown): string {
   return refuse(`cursorSecret must be a string of 1 to ${SECRET_LENGTH_MAX} characters`);
 }
 
-function checkCount(name: string, count: unknown, least: number): number {
-  if (typeof count === 'number' && Number.isSafeInteger(count) && count >= least) return count;
-  return refuse(`${name} must be a whole number of at least ${least}, not ${String(count)}`);
+function checkCount(name: string, count: unknown, min: number): number {
+  if (typeof count === 'number' && Number.isSafeInteger(count) && count >= min) return count;
+  return refuse(`${name} must be a whole number of at least ${min}, not ${String(count)}`);
 }
 
 function checkAddress(address: unknown): void {

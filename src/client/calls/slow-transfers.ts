@@ -21,11 +21,11 @@ export class SlowTransfers {
     private readonly waits: RateWaits,
   ) {}
 
-  replied({ call, carrier, sentMs }: Attempt, reply: Reply, nowMs: number): void {
+  replied({ call, channel, sentMs }: Attempt, reply: Reply, nowMs: number): void {
     if (nowMs - sentMs < SLOW_MS || reply.kind === 'error') return;
     const bytes = reply.kind === 'value' ? (reply.value?.length ?? 0) : call.payloadBytes;
-    if (bytes >= PROGRESS_BYTES_MIN) this.#slowReplyMs.set(carrier, nowMs);
-    this.#progressMs = Math.max(this.#progressMs, this.#progressOf(carrier));
+    if (bytes >= PROGRESS_BYTES_MIN) this.#slowReplyMs.set(channel, nowMs);
+    this.#progressMs = Math.max(this.#progressMs, this.#progressOf(channel));
   }
 
   /** Returns a default deadline, restarted at the last progress over a slow link or under a rate limit. */
@@ -41,7 +41,7 @@ export class SlowTransfers {
     if (nowMs + TOTAL_TIMEOUT_MS >= call.deadlineMaxMs) return false;
     let progressMs = -Infinity;
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous)
-      if (isPending(attempt)) progressMs = Math.max(progressMs, this.#progressOf(attempt.carrier));
+      if (isPending(attempt)) progressMs = Math.max(progressMs, this.#progressOf(attempt.channel));
     if (nowMs - progressMs >= this.attemptTimeoutMs) return false;
     call.deadlineMs = Math.max(call.deadlineMs, progressMs + TOTAL_TIMEOUT_MS);
     return nowMs < call.deadlineMs;
@@ -53,7 +53,7 @@ export class SlowTransfers {
     return nextBatchSize(size, Math.max(1, nowMs - startedMs), { min: BATCH_ITEMS_MIN, max });
   }
 
-  #progressOf(carrier: AttemptChannel): number {
-    return Math.max(carrier.progressMs, this.#slowReplyMs.get(carrier) ?? -Infinity);
+  #progressOf(channel: AttemptChannel): number {
+    return Math.max(channel.progressMs, this.#slowReplyMs.get(channel) ?? -Infinity);
   }
 }

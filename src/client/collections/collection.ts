@@ -55,7 +55,7 @@ export interface CollectionEntry<Input = unknown> extends PutEntry<Input> {
 }
 
 /** The smallest key suffix. Starting a range at `prefix + LEAST` excludes the key that equals the prefix. */
-const LEAST = '\0';
+const MIN_SUFFIX = '\0';
 /** The options that are copied even if they are inherited or getters. */
 const CAPTURED = { ...COMPARE_AND_SET, ...PAGE };
 
@@ -220,7 +220,7 @@ export class Collection<Input = unknown, Output = Input> {
 
   #range<Options extends RangeOptions>(options: Options | undefined): Options & RangeOptions {
     const { prefix, from, to } = options ?? {};
-    const within = { prefix: this.prefix, from: this.prefix + LEAST };
+    const within = { prefix: this.prefix, from: this.prefix + MIN_SUFFIX };
     if (prefix !== undefined && prefix !== '') within.prefix = this.#stored(prefix);
     if (from !== undefined && from !== '') within.from = this.#stored(from);
     return { ...copyOf(options)!, ...within, to: to === undefined ? undefined : this.#stored(to) };

@@ -33,7 +33,7 @@ export class SchemaCheck<Output> {
   read(key: string, stored: unknown, version: string | undefined): MaybePromise<Output> {
     if (this.#schema === undefined) return stored as Output;
     return andThen(checked(this.#schema, stored), (result) =>
-      result.issues === undefined ? result.value : unfitForReading(key, result.issues, version),
+      result.issues === undefined ? result.value : invalidStoredValue(key, result.issues, version),
     );
   }
 
@@ -58,7 +58,7 @@ export class SchemaCheck<Output> {
     const schema = this.#schema;
     if (schema === undefined) return { stored: given, value: given as Output };
     return andThen(checked(schema, given), (result) => {
-      if (result.issues !== undefined) return unfitForWriting(key, result.issues);
+      if (result.issues !== undefined) return invalidNewValue(key, result.issues);
       const { value } = result;
       if (isSameValue(value, given)) return { stored: value, value };
       return andThen(checked(schema, value), (again) => {
@@ -81,13 +81,13 @@ function checked<Output>(schema: StandardSchema<unknown, Output>, value: unknown
   }
 }
 
-function unfitForWriting(key: string, found: readonly SchemaIssue[]): never {
+function invalidNewValue(key: string, found: readonly SchemaIssue[]): never {
   const issues = found.map(issueOf);
   const message = `the value for ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. Nothing was sent`;
   throw new FulcrumError({ code: 'INVALID_ARGUMENT', message, definite: true, retryable: false, issues });
 }
 
-function unfitForReading(key: string, found: readonly SchemaIssue[], version: string | undefined): never {
+function invalidStoredValue(key: string, found: readonly SchemaIssue[], version: string | undefined): never {
   const issues = found.map(issueOf);
   const message =
     `the value stored under ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. It is unchanged; to fix it, ` +
@@ -101,10 +101,10 @@ function issueOf({ message, path = [] }: SchemaIssue): ValueIssue {
 }
 
 function formatIssues(issues: readonly ValueIssue[]): string {
-  const told = issues.slice(0, ISSUES_IN_MESSAGE).map(({ message, path }) => {
+  const descriptions = issues.slice(0, ISSUES_IN_MESSAGE).map(({ message, path }) => {
     const place = path.map(String).join('.');
     return place === '' ? message : `${place}: ${message}`;
   });
-  const others = issues.length - told.length;
-  return told.join('; ') + (others > 0 ? `; and ${others} more` : '');
+  const others = issues.length - descriptions.length;
+  return descriptions.join('; ') + (others > 0 ? `; and ${others} more` : '');
 }

@@ -73,7 +73,7 @@ export class IncrementFallback {
     const { key, deadlineMs } = this;
     const { dispatch } = this.deps;
     const { signal } = this.options;
-    await dispatch.look(key, { name }, 'QUORUM', { signal }, deadlineMs);
+    await dispatch.lookUp(key, { name }, 'QUORUM', { signal }, deadlineMs);
     const { version, receipt } = await this.#probe(key);
     const read = await new Promise<GetResult | undefined>((resolve) => {
       dispatch.get(key, { level: 'QUORUM', signal }, deadlineMs, { resolve, reject: () => resolve(undefined) });

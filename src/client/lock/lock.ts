@@ -58,9 +58,9 @@ export function lockRequest(key: string, options: LockOptions, nowMs: number, wa
   return { key, ttlMs, deadlineMs: nowMs + waitMs, signal: signalOf(options) };
 }
 
-function checkMs(name: string, value: unknown, least: number, most: number): number {
-  if (typeof value === 'number' && value >= least && value <= most) return value;
-  return refuse(`${name} must be a number of milliseconds from ${least} to ${most}, not ${String(value)}`);
+function checkMs(name: string, value: unknown, min: number, max: number): number {
+  if (typeof value === 'number' && value >= min && value <= max) return value;
+  return refuse(`${name} must be a number of milliseconds from ${min} to ${max}, not ${String(value)}`);
 }
 
 export function notAcquired(

@@ -29,7 +29,7 @@ export interface BalancerOptions {
   /** The client's zone. Reads prefer its nodes, after those in `preferNodes`. */
   readonly zone?: string | undefined;
   /** The node that embeds this client. It receives all calls at ONE for the keys that it stores. */
-  readonly own?: string | undefined;
+  readonly localNodeId?: string | undefined;
 }
 
 /**
@@ -48,14 +48,14 @@ export class Balancer {
   readonly #better: Picker;
   readonly #balance: Balance;
   readonly #written = new RecentWrites();
-  readonly #own: string | undefined;
+  readonly #localNodeId: string | undefined;
 
   constructor(
-    { balance, preferNodes, zone, own }: BalancerOptions,
+    { balance, preferNodes, zone, localNodeId }: BalancerOptions,
     random: Random,
     private readonly linger: FrameBatcher,
   ) {
-    this.#own = own;
+    this.#localNodeId = localNodeId;
     this.#zone = zone;
     this.#preferred = new Set(preferNodes);
     this.#balance = balance;
@@ -70,25 +70,30 @@ export class Balancer {
   }
 
   /**
-   * Returns a usable node, preferring one that the call has not tried. `homes` are the key's replicas in ring order.
+   * Returns a usable node, preferring one that the call has not tried. `replicas` are the key's replicas in ring order.
    */
-  pick(call: Call, homes: readonly NodeChannel[], all: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+  pick(
+    call: Call,
+    replicas: readonly NodeChannel[],
+    all: readonly NodeChannel[],
+    nowMs: number,
+  ): NodeChannel | undefined {
     if (call.mutates) this.#written.add(call.key, nowMs);
-    const picked = this.#pickUsable(call, homes, all, nowMs);
+    const picked = this.#pickUsable(call, replicas, all, nowMs);
     if (picked === undefined || !call.mutates || call.isSupportedBy(picked)) return picked;
     // During a rolling upgrade, another node may understand the write.
     const supports = (node: NodeChannel): boolean => call.isSupportedBy(node);
-    return this.#pickUsable(call, homes.filter(supports), all.filter(supports), nowMs) ?? picked;
+    return this.#pickUsable(call, replicas.filter(supports), all.filter(supports), nowMs) ?? picked;
   }
 
   #pickUsable(
     call: Call,
-    homes: readonly NodeChannel[],
+    replicas: readonly NodeChannel[],
     all: readonly NodeChannel[],
     nowMs: number,
   ): NodeChannel | undefined {
-    const home = this.pickHome(call, homes, nowMs);
-    if (home !== undefined) return home;
+    const replica = this.pickReplica(call, replicas, nowMs);
+    if (replica !== undefined) return replica;
     let asked: NodeChannel | undefined;
     for (const pipe of all) {
       if (!isHealthy(pipe, nowMs)) continue;
@@ -96,36 +101,36 @@ export class Balancer {
       asked ??= pipe;
     }
     return (
-      firstThat(isHealthy, homes, nowMs) ??
+      firstMatching(isHealthy, replicas, nowMs) ??
       asked ??
-      firstThat(isUsable, homes, nowMs) ??
-      firstThat(isUsable, all, nowMs)
+      firstMatching(isUsable, replicas, nowMs) ??
+      firstMatching(isUsable, all, nowMs)
     );
   }
 
   /** Returns a healthy replica that the call has not tried, if any. */
-  pickHome(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-    if (call.isReserving) return firstOf(call, homes, nowMs);
+  pickReplica(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+    if (call.isReserving) return firstOf(call, replicas, nowMs);
     if (!call.mutates) {
       const picked =
-        this.#pickAmong(this.#preferred, call, homes, nowMs) ?? this.#pickAmong(this.#local, call, homes, nowMs);
+        this.#pickAmong(this.#preferred, call, replicas, nowMs) ?? this.#pickAmong(this.#local, call, replicas, nowMs);
       if (picked !== undefined) return picked;
     }
-    if (this.#own !== undefined && call.level === 'ONE') {
-      const own = homes.find(({ name }) => name === this.#own);
+    if (this.#localNodeId !== undefined && call.level === 'ONE') {
+      const own = replicas.find(({ name }) => name === this.#localNodeId);
       if (own !== undefined && isFree(call, own, nowMs)) return own;
     }
-    return this.#pickWarm(call, homes, nowMs) ?? this.#pickOf(call, homes, nowMs);
+    return this.#pickWarm(call, replicas, nowMs) ?? this.#pickOf(call, replicas, nowMs);
   }
 
   #pickAmong(
     names: ReadonlySet<string>,
     call: Call,
-    homes: readonly NodeChannel[],
+    replicas: readonly NodeChannel[],
     nowMs: number,
   ): NodeChannel | undefined {
     if (names.size === 0) return undefined;
-    const named = homes.filter(({ name }) => names.has(name));
+    const named = replicas.filter(({ name }) => names.has(name));
     return this.#pickOf(call, named, nowMs);
   }
 
@@ -133,40 +138,40 @@ export class Balancer {
    * Picks a replica while avoiding recently restarted nodes, whose traffic is still being ramped up. Skips calls at
    * level ONE, which are cheap and must go to the key's primary to see recent writes.
    */
-  #pickWarm(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+  #pickWarm(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     const { slowStart, linger } = this;
     if (!slowStart.isActive(nowMs) || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
-    const warm = homes.filter(({ name }) => !slowStart.shouldAvoid(name, call.key, nowMs));
+    const warm = replicas.filter(({ name }) => !slowStart.shouldAvoid(name, call.key, nowMs));
     return this.#pickOf(call, warm, nowMs);
   }
 
-  #pickOf(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-    if (call.mutates) return firstOf(call, homes, nowMs);
+  #pickOf(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+    if (call.mutates) return firstOf(call, replicas, nowMs);
     const isAtOne = call.callClass === 'get ONE';
-    const joined = isAtOne && !this.#mayJoinAtOne(call, nowMs) ? undefined : this.#filling(call, homes, nowMs);
+    const joined = isAtOne && !this.#mayJoinAtOne(call, nowMs) ? undefined : this.#filling(call, replicas, nowMs);
     if (joined !== undefined) return joined;
     const spread = isAtOne ? this.#spread : undefined;
-    const [primary] = homes;
+    const [primary] = replicas;
     if (spread === undefined && primary !== undefined && isFree(call, primary, nowMs)) return primary;
-    const free = homes.filter((pipe) => isFree(call, pipe, nowMs));
-    return (spread ?? this.#better).pick<NodeChannel & Scored>(free, nowMs) ?? firstOf(call, homes, nowMs);
+    const free = replicas.filter((pipe) => isFree(call, pipe, nowMs));
+    return (spread ?? this.#better).pick<NodeChannel & Scored>(free, nowMs) ?? firstOf(call, replicas, nowMs);
   }
 
   #mayJoinAtOne({ key }: Call, nowMs: number): boolean {
     if (this.#balance !== 'primary') return this.#balance === 'leastLoaded';
-    return this.linger.isUponAnswer && !this.#written.has(key, nowMs);
+    return this.linger.isTriggeredByReply && !this.#written.has(key, nowMs);
   }
 
   /** Returns the replica with the largest unsent batch of requests that still has room for this call. */
-  #filling(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+  #filling(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     const { frameCalls } = this.linger;
     let fullest: NodeChannel | undefined;
-    let most = 0;
-    for (const pipe of homes) {
+    let max = 0;
+    for (const pipe of replicas) {
       const { queued } = pipe;
-      if (queued <= most || queued >= frameCalls || !isFree(call, pipe, nowMs)) continue;
+      if (queued <= max || queued >= frameCalls || !isFree(call, pipe, nowMs)) continue;
       fullest = pipe;
-      most = queued;
+      max = queued;
     }
     return fullest;
   }
@@ -177,18 +182,18 @@ function isFree(call: Call, pipe: NodeChannel, nowMs: number): boolean {
   return nowMs >= pipe.heldUntilMs && isHealthy(pipe, nowMs) && !wasAsked(call, pipe);
 }
 
-function firstThat(is: typeof isHealthy, pipes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+function firstMatching(is: typeof isHealthy, pipes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
   return pipes.find((pipe) => is(pipe, nowMs));
 }
 
-function firstOf(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-  for (const pipe of homes) if (isHealthy(pipe, nowMs) && !wasAsked(call, pipe)) return pipe;
+function firstOf(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+  for (const pipe of replicas) if (isHealthy(pipe, nowMs) && !wasAsked(call, pipe)) return pipe;
   return undefined;
 }
 
 function wasAsked(call: Call, pipe: NodeChannel): boolean {
   for (let attempt: Attempt | null = call.last; attempt !== null; attempt = attempt.previous) {
-    if (attempt.carrier === pipe) return true;
+    if (attempt.channel === pipe) return true;
   }
   return false;
 }
@@ -196,25 +201,25 @@ function wasAsked(call: Call, pipe: NodeChannel): boolean {
 /**
  * Emits `failover` when calls start to bypass a primary and `failback` when they return. `picked` is the chosen node.
  */
-export function noteFailover(
+export function reportFailover(
   events: Events,
   primary: NodeChannel | undefined,
   picked: NodeChannel,
   nowMs: number,
 ): void {
-  if (primary === undefined || primary.isPassedOver === (picked !== primary)) return;
+  if (primary === undefined || primary.isBypassed === (picked !== primary)) return;
   // Skipping a healthy primary for load balancing is not a failover.
   if (picked !== primary && isHealthy(primary, nowMs)) return;
   // Do not report a primary that had lost its quorum as recovered until it has served a call.
   if (picked === primary && primary.cutOffUntilMs > -Infinity) return;
-  primary.isPassedOver = picked !== primary;
+  primary.isBypassed = picked !== primary;
   if (!events.isHeard) return;
   const { name: node } = primary;
   if (picked === primary) events.emit({ kind: 'failback', node });
-  else events.emit({ kind: 'failover', node, to: picked.name, why: whyPassedOver(primary, nowMs) });
+  else events.emit({ kind: 'failover', node, to: picked.name, why: bypassReason(primary, nowMs) });
 }
 
-function whyPassedOver(pipe: NodeChannel, nowMs: number): Extract<ClientEvent, { kind: 'failover' }>['why'] {
+function bypassReason(pipe: NodeChannel, nowMs: number): Extract<ClientEvent, { kind: 'failover' }>['why'] {
   if (!pipe.ready || pipe.isSilent) return 'unreachable';
   return pipe.breaker.isAvailable(nowMs) ? 'minority' : 'breaker';
 }

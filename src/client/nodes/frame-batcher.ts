@@ -13,13 +13,13 @@ import type { Clock, Timer } from '../../ports/clock.js';
 import type { Attempt, Call } from '../call.js';
 
 /** A batch is sent once it holds this many times as many calls as are still awaiting replies. */
-const OUTNUMBER = 8;
+const QUEUED_TO_PENDING_RATIO = 8;
 /** A frame with this fraction of all pending calls is sent immediately, so that node and client work in parallel. */
 const FRAME_SHARE = 1 / 3;
 /** The largest fraction of an attempt's timeout that may be spent waiting for a batch. */
 const TIME_SHARE = 0.1;
 /** The resolution of timers. Shorter waits are skipped. */
-const TIMER_LEAST_MS = 1;
+const TIMER_RESOLUTION_MS = 1;
 
 /** The attempts at one consistency level. Levels are separate so that fast calls never wait for slower ones. */
 interface Lane {
@@ -44,23 +44,23 @@ export class FrameBatcher {
   #isCheckScheduled = false;
   #timer: Timer | undefined;
 
-  /** `mostMs` is the longest wait. With 0, attempts are sent at the end of the event loop iteration. */
+  /** `maxMs` is the longest wait. With 0, attempts are sent at the end of the event loop iteration. */
   constructor(
-    private readonly mostMs: number,
+    private readonly maxMs: number,
     private readonly clock: Clock,
   ) {}
 
   /** The target number of calls per batch sent to one node, or 0 if there is too little traffic for batching. */
   get frameCalls(): number {
     const callers = this.#open + Math.max(0, this.#answered);
-    return this.mostMs === 0 || callers < LINGER_FROM_CALLS / 2 ? 0 : Math.max(FULL_FRAME_CALLS, callers / 2);
+    return this.maxMs === 0 || callers < LINGER_FROM_CALLS / 2 ? 0 : Math.max(FULL_FRAME_CALLS, callers / 2);
   }
 
   /**
    * Whether more replies than new calls were seen in this event loop iteration, so a reply probably triggered the next
    * call.
    */
-  get isUponAnswer(): boolean {
+  get isTriggeredByReply(): boolean {
     return this.#answered > 0;
   }
 
@@ -77,7 +77,7 @@ export class FrameBatcher {
       this.#answered < 0 ||
       previous !== null ||
       call.payloadBytes > LARGE_VALUE_BYTES ||
-      request.timeoutMs * TIME_SHARE < this.mostMs;
+      request.timeoutMs * TIME_SHARE < this.maxMs;
     this.#scheduleCheck();
   }
 
@@ -102,11 +102,11 @@ export class FrameBatcher {
    */
   joined(): void {
     if (this.#answered !== 0 || this.#isUrgent || this.#open < LINGER_FROM_CALLS) return;
-    if (this.#framesHave(this.#open * FRAME_SHARE)) this.#flush();
+    if (this.#framesAverageAtLeast(this.#open * FRAME_SHARE)) this.#flush();
   }
 
   /** Returns whether the pending frames hold at least this many calls on average. */
-  #framesHave(calls: number): boolean {
+  #framesAverageAtLeast(calls: number): boolean {
     return this.#queued >= this.#flushes.length * calls;
   }
 
@@ -127,15 +127,16 @@ export class FrameBatcher {
     this.#answered = 0;
     if (this.#queued === 0) return;
     const waitMs = this.#waitMs();
-    if (waitMs < TIMER_LEAST_MS) this.#flush();
+    if (waitMs < TIMER_RESOLUTION_MS) this.#flush();
     else this.#timer ??= this.clock.setTimer(waitMs, this.#flush);
   };
 
   #waitMs(): number {
-    if (this.#isUrgent || this.#framesHave(Math.min(FULL_FRAME_CALLS * 2, this.#open * FRAME_SHARE))) return 0;
-    let waitMs = this.mostMs;
+    if (this.#isUrgent || this.#framesAverageAtLeast(Math.min(FULL_FRAME_CALLS * 2, this.#open * FRAME_SHARE)))
+      return 0;
+    let waitMs = this.maxMs;
     for (const { open, queued, latencyMs } of this.#waiting) {
-      if (open < LINGER_FROM_CALLS || queued >= (open - queued) * OUTNUMBER) return 0;
+      if (open < LINGER_FROM_CALLS || queued >= (open - queued) * QUEUED_TO_PENDING_RATIO) return 0;
       waitMs = Math.min(waitMs, latencyMs);
     }
     return waitMs;

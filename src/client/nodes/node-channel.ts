@@ -66,9 +66,9 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   coordinatesScans = false;
   supportsIncrements = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
-  isPassedOver = false;
+  isBypassed = false;
   /** The state reported in the last `connection` event. */
-  isToldConnected: boolean | undefined;
+  lastReportedConnected: boolean | undefined;
   /** When the connection was last lost. */
   #lostMs = -Infinity;
   #openedMs = -Infinity;
@@ -86,23 +86,23 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   #reopening: Timer | undefined;
   #stopped = false;
   /** Whether the circuit breaker is open or half-open. */
-  #isTroubled = false;
+  #isBreakerTripped = false;
 
-  constructor(place: NodeEndpoint, parts: NodeChannelDeps, owner: NodeChannelOwner) {
+  constructor(place: NodeEndpoint, deps: NodeChannelDeps, owner: NodeChannelOwner) {
     this.id = place.id;
     this.address = place.address;
     this.fixed = place.fixed;
-    this.#deps = parts;
+    this.#deps = deps;
     this.#owner = owner;
-    this.breaker = new CircuitBreaker({ ...parts.breaker, onChange: (change) => this.#onBreakerChange(change) });
+    this.breaker = new CircuitBreaker({ ...deps.breaker, onChange: (change) => this.#onBreakerChange(change) });
   }
 
   get name(): string {
     return this.id ?? this.address;
   }
 
-  get isTroubled(): boolean {
-    return this.#isTroubled;
+  get isBreakerTripped(): boolean {
+    return this.#isBreakerTripped;
   }
 
   get open(): boolean {
@@ -136,7 +136,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   /**
    * Returns whether the node may soon be usable: it is only congested, or disconnected recently and may be restarting.
    */
-  mayReturn(nowMs: number): boolean {
+  mayRecoverSoon(nowMs: number): boolean {
     return this.#open || (!isAuthFailure(this.problem) && nowMs - this.#lostMs < TOTAL_TIMEOUT_MS);
   }
 
@@ -243,7 +243,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     // Check whether the batch holds a large value. Nodes never batch those with small ones, so the first reply is
     // enough.
     const isLarge = batch.length > 0 && isLargeReply(batch[0]!.reply);
-    if (!isLarge && !this.#isTroubled) return;
+    if (!isLarge && !this.#isBreakerTripped) return;
     const nowMs = this.#deps.clock.monotonicMs();
     if (isLarge) this.largeMs = nowMs;
     this.breaker.heard(nowMs);
@@ -252,7 +252,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   closed(reason: Error): void {
     this.tried = true;
     this.problem = reason;
-    this.#successor?.handOver(NO_OWNER);
+    this.#successor?.transferTo(NO_OWNER);
     this.#successor?.close(reason);
     this.#successor = undefined;
     if (this.#open) this.#startedMs = this.#lostMs = this.#deps.clock.monotonicMs();
@@ -269,7 +269,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#owner.livenessChanged(this);
   }
 
-  heardAgain(): void {
+  responsiveAgain(): void {
     this.breaker.heard(this.#deps.clock.monotonicMs());
     this.#owner.livenessChanged(this);
   }
@@ -282,14 +282,14 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     const old = this.#connection!;
     this.#connection = successor;
     this.#successor = undefined;
-    successor.handOver(this);
+    successor.transferTo(this);
     this.#retired.add(old);
-    old.handOver({ ...NO_OWNER, closed: () => void this.#retired.delete(old) });
+    old.transferTo({ ...NO_OWNER, closed: () => void this.#retired.delete(old) });
     old.closeWhenIdle();
   }
 
   #onBreakerChange({ from, to, atMs }: BreakerChange): void {
-    this.#isTroubled = to.kind !== 'closed';
+    this.#isBreakerTripped = to.kind !== 'closed';
     if (to.kind === 'open') this.#openedMs = atMs;
     const { events } = this.#deps;
     if (events.isHeard) events.emit({ kind: 'breaker', node: this.name, from, to });

@@ -5,8 +5,8 @@ import type { OpenBreakers } from '../failures.js';
 import type { NodeChannel } from './node-channel.js';
 
 /** Returns whether the node's connection and circuit breaker would accept an attempt now. */
-export function isUsable(carrier: AttemptChannel, nowMs: number): boolean {
-  return carrier.ready && carrier.breaker.isAvailable(nowMs);
+export function isUsable(channel: AttemptChannel, nowMs: number): boolean {
+  return channel.ready && channel.breaker.isAvailable(nowMs);
 }
 
 /** Returns whether the node is usable, is responsive, and has not recently lost its quorum. */
@@ -14,7 +14,7 @@ export function isHealthy(pipe: NodeChannel, nowMs: number): boolean {
   return !pipe.isSilent && nowMs >= pipe.cutOffUntilMs && isUsable(pipe, nowMs);
 }
 
-export function brokenBy(
+export function openBreakersOf(
   pipes: readonly NodeChannel[],
   required: number,
   received: number,

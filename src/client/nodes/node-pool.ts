@@ -5,7 +5,7 @@ import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
 import type { Policy } from '../../core/policy.js';
 import { Ring } from '../../core/ring.js';
-import { Balancer, noteFailover, type BalancerOptions } from './balancer.js';
+import { Balancer, reportFailover, type BalancerOptions } from './balancer.js';
 import type { Attempt, Call, AttemptChannel } from '../call.js';
 import type { ClusterClock, ClockExchange } from '../cluster-clock.js';
 import * as failures from '../failures.js';
@@ -13,7 +13,7 @@ import { InitialConnection } from './initial-connection.js';
 import { PipeHeartbeat } from './heartbeat.js';
 import { mergeHello } from './merge-hello.js';
 import type { NodeMetrics } from '../metrics.js';
-import { brokenBy, describeProblems, isUsable, retryAfterMs } from './node-health.js';
+import { openBreakersOf, describeProblems, isUsable, retryAfterMs } from './node-health.js';
 import { viewOf, type ClusterView } from './cluster-view.js';
 import { NodeChannel, type NodeChannelOwner, type NodeChannelDeps, type NodeEndpoint } from './node-channel.js';
 import type { BreakerState, CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
@@ -49,28 +49,28 @@ export class NodePool implements NodeChannelOwner {
   readonly #byId = new Map<string, NodeChannel>();
   readonly #balancer: Balancer;
   readonly #heartbeat: PipeHeartbeat;
-  readonly #contact: InitialConnection;
+  readonly #initialConnection: InitialConnection;
   /** Caches the connections of each replica set, keyed by the identity of the array that the ring returns. */
-  readonly #homes = new Map<readonly string[], readonly NodeChannel[]>();
+  readonly #channelsByReplicaSet = new Map<readonly string[], readonly NodeChannel[]>();
   /** True if any node's circuit breaker is open or half-open. */
-  #isTroubled = false;
+  #isBreakerTripped = false;
   /** The newest cluster description, or undefined until a node has responded. */
   #hello: Hello | undefined;
   #ring = new Ring({ nodes: [], replicas: 0 });
 
-  constructor(options: NodesSettings, parts: NodeChannelDeps, time: ClusterClock) {
+  constructor(options: NodesSettings, deps: NodeChannelDeps, time: ClusterClock) {
     this.#options = options;
-    this.#deps = parts;
+    this.#deps = deps;
     this.#time = time;
-    this.#balancer = new Balancer(options, parts.random, parts.linger);
-    this.#contact = new InitialConnection(parts.clock, () => this.#pipes);
-    this.#heartbeat = new PipeHeartbeat(parts.clock, () => this.#pipes);
+    this.#balancer = new Balancer(options, deps.random, deps.linger);
+    this.#initialConnection = new InitialConnection(deps.clock, () => this.#pipes);
+    this.#heartbeat = new PipeHeartbeat(deps.clock, () => this.#pipes);
     for (const { id, address } of options.given) this.#add({ id, address, fixed: id === undefined });
   }
 
   /** Resolves when the reachable nodes are connected. Rejects with UNAVAILABLE if none is reachable. */
   connect(): Promise<void> {
-    const contact = this.#contact.wait();
+    const contact = this.#initialConnection.wait();
     for (const pipe of [...this.#pipes]) pipe.start();
     this.#heartbeat.start();
     return contact;
@@ -125,16 +125,16 @@ export class NodePool implements NodeChannelOwner {
   /** Returns the node for the call's next attempt, or undefined if none is usable (see `refusal`). */
   route(call: Call, nowMs: number): AttemptChannel | undefined {
     if (call.target !== null) return isUsable(call.target, nowMs) ? call.target : undefined;
-    const homes = this.#homesOf(call);
-    if (this.#isTroubled && this.#tooFew(call, nowMs) !== undefined) return undefined;
-    const picked = this.#balancer.pick(call, homes, this.#pipes, nowMs);
-    if (call.last === null && picked !== undefined) noteFailover(this.#deps.events, homes[0], picked, nowMs);
+    const replicas = this.#replicasOf(call);
+    if (this.#isBreakerTripped && this.#tooFew(call, nowMs) !== undefined) return undefined;
+    const picked = this.#balancer.pick(call, replicas, this.#pipes, nowMs);
+    if (call.last === null && picked !== undefined) reportFailover(this.#deps.events, replicas[0], picked, nowMs);
     return picked;
   }
 
   /** Returns a replica that the call has not tried, for a hedged request. */
   routeHedge(call: Call, nowMs: number): AttemptChannel | undefined {
-    return this.#balancer.pickHome(call, this.#homesOf(call), nowMs);
+    return this.#balancer.pickReplica(call, this.#replicasOf(call), nowMs);
   }
 
   /**
@@ -148,8 +148,8 @@ export class NodePool implements NodeChannelOwner {
   }
 
   /** Returns whether a node may soon be available for the call. After a long outage, calls fail fast instead. */
-  mayReturn({ target }: Call, nowMs: number): boolean {
-    return target === null && this.#pipes.some((pipe) => pipe.mayReturn(nowMs));
+  mayRecoverSoon({ target }: Call, nowMs: number): boolean {
+    return target === null && this.#pipes.some((pipe) => pipe.mayRecoverSoon(nowMs));
   }
 
   /** The state of each node's circuit breaker. */
@@ -175,13 +175,13 @@ export class NodePool implements NodeChannelOwner {
    * Deprioritizes a node for a while if its error shows that it cannot reach a majority. Returns true in that case if
    * another replica is available, so that the call can be retried immediately.
    */
-  noteCutOff({ call, carrier }: Attempt, { code, ...error }: ErrorDetails, nowMs: number): boolean {
+  recordCutOff({ call, channel }: Attempt, { code, ...error }: ErrorDetails, nowMs: number): boolean {
     // Older nodes (wire version 8) omit the count of responding replicas while shutting down. Treat that as 0.
     const received = error.received ?? (code === 'UNAVAILABLE' ? 0 : undefined);
-    const needed = majority(this.#ring.homeReplicas(call.key).length);
+    const needed = majority(this.#ring.replicasOf(call.key).length);
     if (failures.isAnswer(code) || received === undefined || received >= needed) return false;
-    carrier.cutOffUntilMs = nowMs + CUT_OFF_RETRY_MS;
-    this.#balancer.slowStart.refused(carrier.name, nowMs);
+    channel.cutOffUntilMs = nowMs + CUT_OFF_RETRY_MS;
+    this.#balancer.slowStart.refused(channel.name, nowMs);
     return call.target === null && this.routeHedge(call, nowMs) !== undefined;
   }
 
@@ -223,7 +223,7 @@ export class NodePool implements NodeChannelOwner {
   }
 
   breakerChanged(): void {
-    this.#isTroubled = this.#pipes.some((pipe) => pipe.isTroubled);
+    this.#isBreakerTripped = this.#pipes.some((pipe) => pipe.isBreakerTripped);
   }
 
   timed(pipe: NodeChannel, exchange: ClockExchange): void {
@@ -243,7 +243,7 @@ export class NodePool implements NodeChannelOwner {
     if (pipe.id !== undefined && pipe.id !== id) this.#byId.delete(pipe.id);
     pipe.id = id;
     this.#byId.set(id, pipe);
-    this.#homes.clear();
+    this.#channelsByReplicaSet.clear();
     return true;
   }
 
@@ -256,7 +256,7 @@ export class NodePool implements NodeChannelOwner {
     this.#balancer.setZones(latest.zones);
     const hasChanged = this.#hello !== undefined && (this.#hello.policy !== latest.policy || known !== nodes.join(' '));
     this.#hello = latest;
-    this.#homes.clear();
+    this.#channelsByReplicaSet.clear();
     const { events } = this.#deps;
     if (hasChanged && events.isHeard) events.emit({ kind: 'cluster', policy: latest.policy, nodes });
   }
@@ -264,7 +264,7 @@ export class NodePool implements NodeChannelOwner {
   /** Runs after a connection opens or fails: discovers more nodes and updates the pending `connect` call. */
   #onConnectionChange(): void {
     this.#discover();
-    this.#contact.check();
+    this.#initialConnection.check();
   }
 
   /** Connects to advertised nodes. Waits until every given address has been tried, to avoid duplicate connections. */
@@ -283,7 +283,7 @@ export class NodePool implements NodeChannelOwner {
     const pipe = new NodeChannel(place, this.#deps, this);
     this.#pipes.push(pipe);
     if (place.id !== undefined) this.#byId.set(place.id, pipe);
-    this.#homes.clear();
+    this.#channelsByReplicaSet.clear();
     return pipe;
   }
 
@@ -297,7 +297,7 @@ export class NodePool implements NodeChannelOwner {
     this.#pipes.splice(this.#pipes.indexOf(pipe), 1);
     if (pipe.id !== undefined && this.#byId.get(pipe.id) === pipe) this.#byId.delete(pipe.id);
     pipe.leave(new Error(reason));
-    this.#homes.clear();
+    this.#channelsByReplicaSet.clear();
     this.breakerChanged();
   }
 
@@ -306,36 +306,36 @@ export class NodePool implements NodeChannelOwner {
   }
 
   /** Returns the connections to the replicas of the call's key, in ring order. */
-  #homesOf(call: Call): readonly NodeChannel[] {
-    const ids = this.#ring.homeReplicas(call.key);
-    let homes = this.#homes.get(ids);
-    if (homes === undefined) {
-      homes = ids.map((id) => this.#byId.get(id)).filter((pipe) => pipe !== undefined);
-      this.#homes.set(ids, homes);
+  #replicasOf(call: Call): readonly NodeChannel[] {
+    const ids = this.#ring.replicasOf(call.key);
+    let replicas = this.#channelsByReplicaSet.get(ids);
+    if (replicas === undefined) {
+      replicas = ids.map((id) => this.#byId.get(id)).filter((pipe) => pipe !== undefined);
+      this.#channelsByReplicaSet.set(ids, replicas);
     }
-    return homes;
+    return replicas;
   }
 
   /** Returns the failed replicas if the remaining ones are too few for the call, otherwise undefined. */
   #tooFew(call: Call, nowMs: number): failures.OpenBreakers | undefined {
     if (call.target !== null) return undefined;
-    const broken = this.#homesOf(call).filter((pipe) => pipe.isBroken(nowMs));
-    const replicas = this.#ring.homeReplicas(call.key).length;
+    const broken = this.#replicasOf(call).filter((pipe) => pipe.isBroken(nowMs));
+    const replicas = this.#ring.replicasOf(call.key).length;
     const required = call.required(replicas, this.policy);
     return broken.length === 0 || replicas - broken.length >= required
       ? undefined
-      : brokenBy(broken, required, replicas - broken.length, nowMs);
+      : openBreakersOf(broken, required, replicas - broken.length, nowMs);
   }
 
   /** For a call that could not be routed, returns the nodes that are connected but blocked by open circuit breakers. */
   #blockedByBreakers(call: Call, nowMs: number): failures.OpenBreakers | undefined {
     const ready = this.#pipes.filter((pipe) => pipe.ready && (call.target === null || pipe === call.target));
-    return ready.length === 0 ? undefined : brokenBy(ready, 1, 0, nowMs);
+    return ready.length === 0 ? undefined : openBreakersOf(ready, 1, 0, nowMs);
   }
 
   #emitConnection(pipe: NodeChannel, connected: boolean): void {
-    if (pipe.isToldConnected === connected) return;
-    pipe.isToldConnected = connected;
+    if (pipe.lastReportedConnected === connected) return;
+    pipe.lastReportedConnected = connected;
     const { events } = this.#deps;
     if (!events.isHeard) return;
     const { name: node, problem } = pipe;

@@ -27,9 +27,9 @@ export interface ConnectionOwner {
   heard(batch: readonly PipeReply[]): void;
   /** Called once when the stream closes, before its pending attempts are reported as lost. */
   closed(reason: Error): void;
-  /** Called when the node becomes unresponsive. Either `heardAgain` or `closed` follows. */
+  /** Called when the node becomes unresponsive. Either `responsiveAgain` or `closed` follows. */
   silent(): void;
-  heardAgain(): void;
+  responsiveAgain(): void;
   /** Called repeatedly while a slow frame is moving, in either direction. */
   progressed(): void;
   /** Called with a sample of the node's clock, taken from a reply. */
@@ -45,7 +45,7 @@ export const NO_OWNER: ConnectionOwner = {
   heard: ignore,
   closed: ignore,
   silent: ignore,
-  heardAgain: ignore,
+  responsiveAgain: ignore,
   progressed: ignore,
   timed: ignore,
   draining: ignore,
@@ -71,12 +71,12 @@ export class PipeConnection implements PipeEvents {
   #closesWhenIdle = false;
 
   constructor(
-    private readonly parts: ConnectionDeps,
+    private readonly deps: ConnectionDeps,
     private owner: ConnectionOwner,
   ) {}
 
   start(address: string, timeoutMs: number): void {
-    const { transport, client } = this.parts;
+    const { transport, client } = this.deps;
     this.#timeoutMs = timeoutMs;
     this.#startConnectTimer();
     try {
@@ -94,7 +94,7 @@ export class PipeConnection implements PipeEvents {
   }
 
   /** Reports all further events to another owner. */
-  handOver(owner: ConnectionOwner): void {
+  transferTo(owner: ConnectionOwner): void {
     this.owner = owner;
   }
 
@@ -119,10 +119,10 @@ export class PipeConnection implements PipeEvents {
   beat(awakeMs: number): void {
     if (this.#phase !== 'open' || this.#pipe === undefined) return;
     const wasSilent = this.#silence.isSilent;
-    const hearing = this.#silence.beat(awakeMs, this.#pipe.queuedBytes);
-    if (hearing === 'heard') return;
-    if (hearing === 'lost') return this.close(new Error(`the node has not responded for ${PIPE_LOST_AFTER_MS} ms`));
-    if (hearing === 'silent' && !wasSilent) this.owner.silent();
+    const liveness = this.#silence.beat(awakeMs, this.#pipe.queuedBytes);
+    if (liveness === 'heard') return;
+    if (liveness === 'lost') return this.close(new Error(`the node has not responded for ${PIPE_LOST_AFTER_MS} ms`));
+    if (liveness === 'silent' && !wasSilent) this.owner.silent();
     if (this.#isPingPending) return;
     this.#isPingPending = true;
     this.#pipe.echo(PING);
@@ -137,8 +137,8 @@ export class PipeConnection implements PipeEvents {
   send(attempt: Attempt): void {
     attempt.id = this.#nextId;
     this.#nextId += 1;
-    if (this.#queue.push(attempt) === 1) this.parts.linger.whenDue(this.#flush);
-    this.parts.linger.joined();
+    if (this.#queue.push(attempt) === 1) this.deps.linger.whenDue(this.#flush);
+    this.deps.linger.joined();
   }
 
   forget(attempt: Attempt): void {
@@ -175,32 +175,32 @@ export class PipeConnection implements PipeEvents {
   }
 
   changed(hello: Hello): void {
-    this.#noteHeard();
+    this.#recordActivity();
     if (this.#phase === 'open') this.owner.changed(hello);
   }
 
   replied(batch: readonly PipeReply[], clock: Micros): void {
     if (this.#phase !== 'open') return;
-    this.#noteHeard();
+    this.#recordActivity();
     this.owner.heard(batch);
     this.#sampleClock(batch, clock);
     for (const { id, reply } of batch) {
       const attempt = this.#unanswered.get(id);
       if (attempt === undefined) continue;
       this.#unanswered.delete(id);
-      this.parts.sink.replied(attempt, reply);
+      this.deps.sink.replied(attempt, reply);
     }
     this.#closeIfIdle();
   }
 
   progressed(): void {
-    this.#noteHeard();
+    this.#recordActivity();
     this.owner.progressed();
   }
 
   echoed(): void {
     this.#isPingPending = false;
-    this.#noteHeard();
+    this.#recordActivity();
   }
 
   closed(reason: Error): void {
@@ -212,25 +212,25 @@ export class PipeConnection implements PipeEvents {
     const unanswered = this.#unanswered.entries();
     this.#queue = [];
     this.#unanswered.clear();
-    for (const attempt of unsent) this.parts.sink.lost(attempt, false, reason);
-    for (const [, attempt] of unanswered) this.parts.sink.lost(attempt, true, reason);
+    for (const attempt of unsent) this.deps.sink.lost(attempt, false, reason);
+    for (const [, attempt] of unanswered) this.deps.sink.lost(attempt, true, reason);
   }
 
   readonly #flush = (): void => {
     if (this.#phase !== 'open' || this.#pipe === undefined) return;
     const queue = this.#queue;
     this.#queue = [];
-    const nowMs = this.parts.clock.monotonicMs();
+    const nowMs = this.deps.clock.monotonicMs();
     // Skip queued requests whose call has timed out, or was completed by a late reply to an earlier attempt.
     const batch = queue.filter((attempt) => isWanted(attempt) && nowMs < attempt.call.deadlineMs);
     if (batch.length > 0) this.#transmit(this.#pipe, batch, nowMs);
     if (batch.length === queue.length) return;
-    for (const attempt of queue) if (nowMs >= attempt.call.deadlineMs) this.parts.sink.expired(attempt);
+    for (const attempt of queue) if (nowMs >= attempt.call.deadlineMs) this.deps.sink.expired(attempt);
     this.#closeIfIdle();
   };
 
   #startConnectTimer(): void {
-    const { clock } = this.parts;
+    const { clock } = this.deps;
     this.#startedMs = clock.monotonicMs();
     this.#connectTimer = clock.setTimer(this.#timeoutMs, () => {
       if (this.#phase === 'opening') this.close(new Error(`the node did not answer within ${this.#timeoutMs} ms`));
@@ -246,7 +246,7 @@ export class PipeConnection implements PipeEvents {
     for (const attempt of batch) {
       attempt.sentMs = sentMs;
       this.#unanswered.add(attempt.id, attempt);
-      this.parts.sink.sent(attempt, batch.length);
+      this.deps.sink.sent(attempt, batch.length);
     }
     try {
       pipe.send(batch);
@@ -266,12 +266,12 @@ export class PipeConnection implements PipeEvents {
   }
 
   #exchange(sentMs: number, clock: Micros): ClockExchange {
-    const local = this.parts.clock;
+    const local = this.deps.clock;
     return { sentMs, receivedMs: local.monotonicMs(), wallClock: local.physicalMicros(), clock };
   }
 
-  #noteHeard(): void {
-    if (this.#silence.heard() && this.#phase === 'open') this.owner.heardAgain();
+  #recordActivity(): void {
+    if (this.#silence.heard() && this.#phase === 'open') this.owner.responsiveAgain();
   }
 
   #isCongested(): boolean {

@@ -11,7 +11,7 @@ import type { ProcessId } from '../../core/register/ballot.js';
  * The fraction of keys first routed to a restarted node. It is above 0 so that the client notices when the node is
  * ready.
  */
-const SHARE_LEAST = 0.01;
+const SHARE_MIN = 0.01;
 const BUCKETS = 1_000;
 
 export class SlowStart {
@@ -47,7 +47,7 @@ export class SlowStart {
     const leftMs = this.#leftMs(node, nowMs);
     if (leftMs <= 0) return false;
     // The node's share of traffic grows quadratically, because the node is slowest just after its restart.
-    const share = (1 - leftMs / SLOW_START_MS) ** 2 + SHARE_LEAST;
+    const share = (1 - leftMs / SLOW_START_MS) ** 2 + SHARE_MIN;
     return (hashText(key) % BUCKETS) / BUCKETS >= share;
   }
 

@@ -149,7 +149,7 @@ export class CircuitBreaker {
     const period = this.#period;
     if (period.kind === 'closed') return true;
     if (period.kind === 'open') return nowMs >= period.untilMs;
-    return probesOut(period, nowMs) + period.succeeded < this.#settings.probes;
+    return probesInFlight(period, nowMs) + period.succeeded < this.#settings.probes;
   }
 
   /**
@@ -169,8 +169,8 @@ export class CircuitBreaker {
   #probe(period: HalfOpen, nowMs: number): Lease | Refusal {
     for (const probe of period.out) if (nowMs >= probe.deadlineMs) period.out.delete(probe);
     if (period.out.size + period.succeeded >= this.#settings.probes) {
-      const firstBackMs = Math.min(...Array.from(period.out, ({ deadlineMs }) => deadlineMs));
-      return refusedFor(firstBackMs - nowMs);
+      const earliestDeadlineMs = Math.min(...Array.from(period.out, ({ deadlineMs }) => deadlineMs));
+      return refusedFor(earliestDeadlineMs - nowMs);
     }
     const probe: Lease = {
       granted: true,
@@ -245,11 +245,11 @@ function describe(period: Closed | Open | HalfOpen, nowMs: number): BreakerState
     case 'open':
       return { kind: 'open', untilMs: period.untilMs, openMs: period.openMs };
     case 'halfOpen':
-      return { kind: 'halfOpen', out: probesOut(period, nowMs), succeeded: period.succeeded };
+      return { kind: 'halfOpen', out: probesInFlight(period, nowMs), succeeded: period.succeeded };
   }
 }
 
-function probesOut({ out }: HalfOpen, nowMs: number): number {
+function probesInFlight({ out }: HalfOpen, nowMs: number): number {
   let count = 0;
   for (const { deadlineMs } of out) if (nowMs < deadlineMs) count += 1;
   return count;

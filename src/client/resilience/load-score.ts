@@ -12,7 +12,7 @@ export interface LoadScoreOptions {
 const LOAD_SCORE: OptionNames<LoadScoreOptions> = { decayMs: true };
 
 /** The minimum recorded latency, so that a coarse clock cannot give a node a score of 0. */
-const LATENCY_LEAST_MS = 0.001;
+const LATENCY_MIN_MS = 0.001;
 /** The assumed latency of a node whose first reply is still pending, which makes the node a last resort. */
 const UNKNOWN_LATENCY_MS = 1e9;
 
@@ -53,7 +53,7 @@ export class LoadScore implements Scored {
   /** Ends a request and records its latency. For a timeout, pass the time waited. */
   answered(latencyMs: number, nowMs: number): void {
     this.#ended();
-    const latest = Math.max(LATENCY_LEAST_MS, latencyMs);
+    const latest = Math.max(LATENCY_MIN_MS, latencyMs);
     if (latest > this.#latencyMs) {
       this.#latencyMs = latest;
     } else {

@@ -77,15 +77,15 @@ export class RetryBudget {
   }
 
   /** Returns whether a retry is allowed, given the number of calls in flight. If it is, call `ended` afterwards. */
-  tryRetry(underWay: number, cause: RetryCause = 'failure'): boolean {
+  tryRetry(inFlight: number, cause: RetryCause = 'failure'): boolean {
     const cost = cause === 'timeout' ? this.#settings.timeoutCost : this.#settings.cost;
-    const isFew = cause === 'waiting' && this.#extra < this.#settings.least;
-    return this.#tryExtra(underWay, isFew ? Math.min(cost, this.#tokens) : cost);
+    const isBelowMinimum = cause === 'waiting' && this.#extra < this.#settings.least;
+    return this.#tryExtra(inFlight, isBelowMinimum ? Math.min(cost, this.#tokens) : cost);
   }
 
   /** Returns whether a hedge is allowed, given the number of calls in flight. If it is, call `ended` afterwards. */
-  tryHedge(underWay: number): boolean {
-    return this.#tryExtra(underWay, this.#settings.cost);
+  tryHedge(inFlight: number): boolean {
+    return this.#tryExtra(inFlight, this.#settings.cost);
   }
 
   /** Frees the concurrency slots of `count` finished retries or hedges, whatever their outcome. */
@@ -99,9 +99,9 @@ export class RetryBudget {
     this.#tokens = Math.min(this.#settings.tokens, this.#tokens + this.#settings.refund);
   }
 
-  #tryExtra(underWay: number, cost: number): boolean {
-    const places = Math.max(this.#settings.least, underWay * this.#settings.share);
-    if (this.#tokens < cost || this.#extra + 1 > places) return false;
+  #tryExtra(inFlight: number, cost: number): boolean {
+    const limit = Math.max(this.#settings.least, inFlight * this.#settings.share);
+    if (this.#tokens < cost || this.#extra + 1 > limit) return false;
     this.#tokens -= cost;
     this.#extra += 1;
     return true;

@@ -6,15 +6,15 @@ export class SlidingCounts {
   readonly #bySlice: readonly Uint32Array[];
   readonly #totals: Uint32Array;
 
-  constructor(windowMs: number, slices: number, things: number) {
-    this.#totals = new Uint32Array(things);
-    this.#bySlice = Array.from({ length: slices }, () => new Uint32Array(things));
+  constructor(windowMs: number, slices: number, counters: number) {
+    this.#totals = new Uint32Array(counters);
+    this.#bySlice = Array.from({ length: slices }, () => new Uint32Array(counters));
     this.#slices = new SlidingWindow(windowMs, slices, (index) => this.#empty(this.#bySlice[index]!));
   }
 
-  add(thing: number, nowMs: number): void {
-    this.#bySlice[this.#slices.at(nowMs)]![thing]! += 1;
-    this.#totals[thing]! += 1;
+  add(counter: number, nowMs: number): void {
+    this.#bySlice[this.#slices.at(nowMs)]![counter]! += 1;
+    this.#totals[counter]! += 1;
   }
 
   /** Returns the current totals. The array is not a copy, so later calls change it. */
@@ -24,7 +24,7 @@ export class SlidingCounts {
   }
 
   #empty(counts: Uint32Array): void {
-    for (let thing = 0; thing < counts.length; thing += 1) this.#totals[thing]! -= counts[thing]!;
+    for (let counter = 0; counter < counts.length; counter += 1) this.#totals[counter]! -= counts[counter]!;
     counts.fill(0);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Lists the cluster's keys in order by merging the key lists of enough nodes to cover every replica set. The client does
- * this itself only if no node can coordinate the scan.
+ * Lists the cluster's keys in order by merging the key lists of enough nodes to cover every replica set. The client
+ * does this itself only if no node can coordinate the scan.
  */
 import { LIST_GRACE_MS, LIST_BATCH_MAX, PIPE_RECONNECT_MAX_MS } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
@@ -41,7 +41,7 @@ const RECONNECT_POLL_MS = 50;
 export class KeyListing {
   #range: KeyRange;
   #pipes!: ReadonlyMap<string, NodeChannel | undefined>;
-  #homeSets!: readonly (readonly string[])[];
+  #replicaSets!: readonly (readonly string[])[];
   #merge!: ScanMerge;
   /** The nodes that are no longer asked for keys, each with the error that excluded it. */
   #problems!: Map<string, Error>;
@@ -57,7 +57,7 @@ export class KeyListing {
   #aborted: FulcrumError | undefined;
 
   constructor(
-    private readonly parts: ListingDeps,
+    private readonly deps: ListingDeps,
     range: KeyRange,
     private readonly level: Level,
     private readonly options: ScanMergeOptions & StragglerOptions = {},
@@ -89,19 +89,19 @@ export class KeyListing {
 
   /** Fetches a page from each node whose buffer is empty. Throws UNAVAILABLE if a key could be missed. */
   async feed(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<void> {
-    const wereAllThere = this.#problems.size === 0;
+    const wereAllReachable = this.#problems.size === 0;
     await this.#refillBuffers(limit, { deadlineMs, signal });
     const isShort = !this.#isOutdated && this.#uncovered([]) !== undefined;
     // Too few nodes are left to cover all keys. Before giving up, retry the nodes that failed earlier and may have
     // recovered.
-    const shouldRetry = isShort && ((await this.#waitForReconnect({ deadlineMs, signal })) || !wereAllThere);
-    if (shouldRetry && this.parts.engine.now() < deadlineMs) {
+    const shouldRetry = isShort && ((await this.#waitForReconnect({ deadlineMs, signal })) || !wereAllReachable);
+    if (shouldRetry && this.deps.engine.now() < deadlineMs) {
       this.#begin(this.#merge.through);
       await this.#refillBuffers(limit, { deadlineMs, signal });
     }
     if (this.#isOutdated) return this.#restartWithNewMembers(deadlineMs);
-    const homes = this.#uncovered([]);
-    if (homes !== undefined) throw incomplete(this.level, homes, this.#problems);
+    const replicas = this.#uncovered([]);
+    if (replicas !== undefined) throw incomplete(this.level, replicas, this.#problems);
     for (const node of this.#problems.keys()) if (this.#pipes.has(node)) this.options.onMissing?.(node);
   }
 
@@ -119,11 +119,11 @@ export class KeyListing {
    * a node that runs again when the next node stops. Returns whether another try can have a different result.
    */
   async #waitForReconnect({ deadlineMs, signal }: Bounds): Promise<boolean> {
-    const { engine } = this.parts;
+    const { engine } = this.deps;
     const isReconnecting = (node: string): boolean => this.#pipes.get(node)?.isReconnecting === true;
     const failed = [...this.#problems.keys()].filter((node) => !this.#disconnected.has(node));
     const isCoveredWithout = (nodes: readonly string[]): boolean =>
-      uncovered(this.#homeSets, new Set([...failed, ...nodes]), this.level) === undefined;
+      uncovered(this.#replicaSets, new Set([...failed, ...nodes]), this.level) === undefined;
     if (!isCoveredWithout([])) return false;
     // Leave half of the remaining time for the next try.
     const untilMs = engine.now() + Math.min(RECONNECT_WAIT_MS, (deadlineMs - engine.now()) / 2);
@@ -135,7 +135,7 @@ export class KeyListing {
   }
 
   #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.parts.clock.setTimer(ms, resolve));
+    return new Promise((resolve) => this.deps.clock.setTimer(ms, resolve));
   }
 
   /** Starts or restarts merging the key lists of the current cluster members, resuming after the key `through`. */
@@ -144,21 +144,21 @@ export class KeyListing {
       this.#before = through;
       this.#range = restAfter(this.#range, through);
     }
-    const { nodes } = this.parts.engine;
+    const { nodes } = this.deps.engine;
     const { ring } = nodes;
     this.#epoch = nodes.membersEpoch;
     this.#isOutdated = false;
     this.#disconnected.clear();
     this.#pipes = new Map(nodes.members.map(({ id, pipe }) => [id, pipe]));
-    this.#homeSets = ring.callersHomes;
-    this.#merge = new ScanMerge([...this.#pipes.keys()], this.#range, (key) => ring.homeReplicas(key), this.options);
-    const leaving = this.#homeSets.flat().filter((home) => !this.#pipes.has(home));
-    this.#problems = new Map(leaving.map((home) => [home, new Error("the node's keys are being rebalanced")]));
+    this.#replicaSets = ring.userReplicaSets;
+    this.#merge = new ScanMerge([...this.#pipes.keys()], this.#range, (key) => ring.replicasOf(key), this.options);
+    const leaving = this.#replicaSets.flat().filter((replica) => !this.#pipes.has(replica));
+    this.#problems = new Map(leaving.map((replica) => [replica, new Error("the node's keys are being rebalanced")]));
   }
 
   /** Restarts after a membership change. Keys that were fetched but not consumed are fetched again. */
   async #restartWithNewMembers(deadlineMs: number): Promise<void> {
-    if (this.parts.engine.now() >= deadlineMs) throw stillChanging();
+    if (this.deps.engine.now() >= deadlineMs) throw stillChanging();
     await this.#sleep(MEMBERSHIP_RETRY_MS);
     this.#begin(this.#merge.through);
     this.#leaveOutUnreachable();
@@ -166,7 +166,7 @@ export class KeyListing {
 
   /** Returns a replica set that would have too few readable nodes if the `lost` nodes also failed, or undefined. */
   #uncovered(lost: Iterable<string>): readonly string[] | undefined {
-    return uncovered(this.#homeSets, new Set([...this.#problems.keys(), ...lost]), this.level);
+    return uncovered(this.#replicaSets, new Set([...this.#problems.keys(), ...lost]), this.level);
   }
 
   /** Skips disconnected nodes, provided that the remaining nodes hold enough replicas of every key. */
@@ -193,7 +193,7 @@ export class KeyListing {
         if (pending.size === 0) {
           grace?.cancel();
           resolve();
-        } else if (grace === undefined && suffices()) grace = this.parts.clock.setTimer(graceMs, giveUp);
+        } else if (grace === undefined && suffices()) grace = this.deps.clock.setTimer(graceMs, giveUp);
       };
       answers.forEach((answer, index) => {
         void answer.then(() => {
@@ -231,7 +231,7 @@ export class KeyListing {
     if (pipe === undefined) return Promise.reject(new Error('this client has no connection to the node'));
     const whole = { members: this.#epoch, level: this.level };
     return new Promise((resolve, reject) => {
-      this.parts.engine.start(new ListCall(deadlineMs, pipe, range, limit, whole, { resolve, reject }), signal);
+      this.deps.engine.start(new ListCall(deadlineMs, pipe, range, limit, whole, { resolve, reject }), signal);
     });
   }
 
@@ -254,15 +254,15 @@ function stillChanging(): FulcrumError {
   return retryableRefusal('UNAVAILABLE', message);
 }
 
-function incomplete(level: Level, homes: readonly string[], problems: ReadonlyMap<string, Error>): FulcrumError {
-  const lost = homes.filter((node) => problems.has(node));
+function incomplete(level: Level, replicas: readonly string[], problems: ReadonlyMap<string, Error>): FulcrumError {
+  const lost = replicas.filter((node) => problems.has(node));
   const cause = problems.get(lost[0]!)!;
   // If the only source of keys refuses permanently, waiting for it does not help, and its error has the remedy.
   const isRefusal = cause instanceof FulcrumError && ['INVALID_ARGUMENT', 'UNAVAILABLE'].includes(cause.code);
-  if (homes.length === 1 && isRefusal && !cause.retryable) return cause;
+  if (replicas.length === 1 && isRefusal && !cause.retryable) return cause;
   const message =
     `keys cannot be listed at ${level}: ${[...problems.keys()].join(', ')} cannot be read, and keys whose ` +
-    `replicas are ${homes.join(', ')} could be missing (${cause.message}). Nothing was changed; when these nodes are ` +
+    `replicas are ${replicas.join(', ')} could be missing (${cause.message}). Nothing was changed; when these nodes are ` +
     'back, continue from the last cursor or start again';
   return new FulcrumError(
     {
@@ -270,8 +270,8 @@ function incomplete(level: Level, homes: readonly string[], problems: ReadonlyMa
       message,
       definite: true,
       missing: [...problems.keys()],
-      required: requiredReplicas(level, homes.length),
-      received: homes.length - lost.length,
+      required: requiredReplicas(level, replicas.length),
+      received: replicas.length - lost.length,
       retryable: true,
       retryAfterMs: cause instanceof FulcrumError ? cause.retryAfterMs : undefined,
     },

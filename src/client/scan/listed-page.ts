@@ -18,8 +18,8 @@ import { isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/lock-q
 /** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
 const READ_CONCURRENCY = 256;
 
-export function readListedPage(parts: PageDeps, plan: PagePlan): Promise<ReadPage> {
-  return new PageReader(parts, plan).read();
+export function readListedPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage> {
+  return new PageReader(deps, plan).read();
 }
 
 /** A read result and the size of its key and value. */
@@ -40,10 +40,10 @@ class PageReader {
   #position: string | undefined;
 
   constructor(
-    private readonly parts: PageDeps,
+    private readonly deps: PageDeps,
     private readonly plan: PagePlan,
   ) {
-    this.#listing = new KeyListing(parts, plan.range, plan.level);
+    this.#listing = new KeyListing(deps, plan.range, plan.level);
     // Request one extra record to find out whether there is a next page.
     this.#ask = Math.min(plan.items + plan.skip + 1, LIST_BATCH_MAX);
   }
@@ -66,7 +66,7 @@ class PageReader {
   async #skip(): Promise<void> {
     for (let left = this.plan.skip; left > 0;) {
       const candidates = this.#listing.take(Math.min(left, LIST_BATCH_MAX));
-      const doubtful = candidates.filter(({ key, sure }) => !sure || mayBeLockQueue(key));
+      const doubtful = candidates.filter(({ key, isConfirmed }) => !isConfirmed || mayBeLockQueue(key));
       const found = (await this.#values(doubtful)).filter(({ isItem }) => isItem).length;
       left -= candidates.length - doubtful.length + found;
       if (candidates.length > 0) continue;
@@ -104,7 +104,7 @@ class PageReader {
 
   #hasDoneEnough(): boolean {
     if (this.#position === undefined) return false;
-    return this.#examined >= PAGE_EXAMINED_MAX || this.parts.engine.now() >= this.plan.hurryMs;
+    return this.#examined >= PAGE_EXAMINED_MAX || this.deps.engine.now() >= this.plan.softDeadlineMs;
   }
 
   #ended(): ReadPage {
@@ -114,7 +114,7 @@ class PageReader {
 
   /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
   async #values(candidates: readonly Candidate[]): Promise<SizedResult[]> {
-    const { engine, codec } = this.parts;
+    const { engine, codec } = this.deps;
     const { level, deadlineMs, isExtendable, signal } = this.plan;
     const keys = candidates.map(({ key }) => key);
     const codecs = keys.map(() => new RecordingCodec(codec));

@@ -22,7 +22,7 @@ export interface PagePlan extends PageBounds {
   /** The number of items to skip before the page starts. */
   readonly skip: number;
   /** A soft deadline, after which a partial page is returned if at least one key has been processed. */
-  readonly hurryMs: number;
+  readonly softDeadlineMs: number;
 }
 
 export interface ReadPage {

@@ -80,24 +80,24 @@ export function rangeOf({ prefix = '', from = '', to = '', reverse = false }: Ra
 
 /** Returns the validated `limit` of a page. Throws INVALID_ARGUMENT. */
 export function pageItems({ limit = PAGE_ITEMS }: PageOptions): number {
-  return whole('limit', limit, 1, PAGE_ITEMS_MAX, 'to get more items, follow nextCursor or use scan');
+  return checkInteger('limit', limit, 1, PAGE_ITEMS_MAX, 'to get more items, follow nextCursor or use scan');
 }
 
 /** Returns the validated `limit` of a scan. Throws INVALID_ARGUMENT. */
 export function scanItems({ limit = Infinity }: ScanOptions): number {
   return limit === Infinity
     ? limit
-    : whole('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'omit the limit to scan all keys');
+    : checkInteger('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'omit the limit to scan all keys');
 }
 
 /** Returns the validated `offset`, or undefined if there is none. Throws INVALID_ARGUMENT. */
 export function offsetOf({ offset, cursor }: PageOptions): number | undefined {
   if (offset === undefined) return undefined;
   if (cursor !== undefined) refuse('a page begins at a cursor or at an offset: give one of them');
-  return whole('offset', offset, 0, PAGE_OFFSET_MAX, 'to reach later items, pass a cursor instead of an offset');
+  return checkInteger('offset', offset, 0, PAGE_OFFSET_MAX, 'to reach later items, pass a cursor instead of an offset');
 }
 
-function whole(name: string, value: unknown, least: number, most: number, instead: string): number {
-  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= least && value <= most) return value;
-  return refuse(`${name} must be a whole number from ${least} to ${most}, not ${String(value)}: ${instead}`);
+function checkInteger(name: string, value: unknown, min: number, max: number, instead: string): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max) return value;
+  return refuse(`${name} must be a whole number from ${min} to ${max}, not ${String(value)}: ${instead}`);
 }

@@ -31,7 +31,7 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage
     else if (!page.add(reply)) return page;
     page.position = reply.through ?? undefined;
     if (page.position === undefined) return page;
-    const isLate = !isSkipping && engine.now() >= plan.hurryMs;
+    const isLate = !isSkipping && engine.now() >= plan.softDeadlineMs;
     if (isLate || page.count >= plan.enough || page.isLarge) return page;
     range = restAfter(range, page.position);
   }

@@ -42,7 +42,7 @@ interface Bounds {
 export class Scanner {
   constructor(
     private readonly settings: Settings,
-    private readonly parts: ScannerDeps,
+    private readonly deps: ScannerDeps,
   ) {}
 
   async page(options: PageOptions): Promise<Page> {
@@ -89,7 +89,7 @@ export class Scanner {
     bounds: Bounds,
   ): AsyncGenerator<readonly ScanItem[], void, undefined> {
     let [rest, left, size] = [range, limit, SCAN_FIRST_ITEMS];
-    const { engine } = this.parts;
+    const { engine } = this.deps;
     let requestedMs = 0;
     const read = (): Promise<ReadPage> => {
       requestedMs = engine.exactNow();
@@ -114,20 +114,20 @@ export class Scanner {
       // The first page starts no prefetch, because many scans only want their first items.
       next = hasMore && prefetches && !isFirst ? new Prefetch(engine, read()) : undefined;
       // Let the request leave before the caller's loop occupies the event loop.
-      if (next !== undefined) await new Promise<void>((resolve) => this.parts.clock.defer(resolve));
+      if (next !== undefined) await new Promise<void>((resolve) => this.deps.clock.defer(resolve));
       yield page.decode();
       if (!hasMore) return;
     }
   }
 
   #read(
-    plan: Omit<PagePlan, 'deadlineMs' | 'hurryMs' | 'signal'>,
+    plan: Omit<PagePlan, 'deadlineMs' | 'softDeadlineMs' | 'signal'>,
     { timeoutMs, isExtendable, signal }: Bounds,
   ): Promise<ReadPage> {
-    const nowMs = this.parts.engine.exactNow();
-    const [deadlineMs, hurryMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
+    const nowMs = this.deps.engine.exactNow();
+    const [deadlineMs, softDeadlineMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
     const { range, anchor, level, items, enough, skip } = plan;
-    return readPage(this.parts, {
+    return readPage(this.deps, {
       range,
       anchor,
       level,
@@ -135,18 +135,18 @@ export class Scanner {
       enough,
       skip,
       deadlineMs,
-      hurryMs,
+      softDeadlineMs,
       isExtendable,
       signal,
     });
   }
 
   #cursors(): Cursors {
-    return new Cursors(this.parts.seal, this.parts.engine.nodes.view.name, this.settings.cursorSecret);
+    return new Cursors(this.deps.seal, this.deps.engine.nodes.view.name, this.settings.cursorSecret);
   }
 
   #level(): Level {
-    return this.settings.level ?? defaultLevel(this.parts.engine.nodes.policy);
+    return this.settings.level ?? defaultLevel(this.deps.engine.nodes.policy);
   }
 
   #bounds(options: CallOptions): Bounds {

@@ -10,11 +10,11 @@ import { NO_VERSION, sameVersion } from '../../core/register/version.js';
  * Returns whether the reply is at least as new as the session's state of the key. A missing record is as new as a
  * deletion. A value that the session saw expire is rejected, even if a node with a slower clock still returns it.
  */
-export function isAtLeastAsNew(standing: SeenKeyState | undefined, reply: ValueReply): boolean {
-  if (standing?.absent !== true) return reply.behind === undefined;
+export function isAtLeastAsNew(seenState: SeenKeyState | undefined, reply: ValueReply): boolean {
+  if (seenState?.absent !== true) return reply.behind === undefined;
   if (reply.behind !== undefined) return isNone(reply.accepted);
   if (!isFound(reply)) return true;
-  const { accepted, version } = standing;
+  const { accepted, version } = seenState;
   return sameVersion(version, NO_VERSION)
     ? isCreatedAbove(reply.version, accepted)
     : !sameVersion(reply.version, version);
@@ -66,14 +66,14 @@ export class SeenVersions {
     return true;
   }
 
-  #raise(key: string, standing: SeenKeyState): void {
-    if (isNone(standing.accepted)) return;
+  #raise(key: string, seenState: SeenKeyState): void {
+    if (isNone(seenState.accepted)) return;
     const hash = hashOfKey(key);
     const known = this.all.get(hash);
-    const order = known === undefined ? 1 : compareBallots(standing.accepted, known.accepted);
-    if (order > 0) this.all.set(hash, standing);
+    const order = known === undefined ? 1 : compareBallots(seenState.accepted, known.accepted);
+    if (order > 0) this.all.set(hash, seenState);
     // Two states of a key share a Paxos ballot if the value has since expired, or if two writes were committed in one
     // batch.
-    else if (order === 0) this.all.set(hash, standing.absent ? { ...known!, absent: true } : standing);
+    else if (order === 0) this.all.set(hash, seenState.absent ? { ...known!, absent: true } : seenState);
   }
 }

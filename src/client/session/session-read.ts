@@ -43,11 +43,11 @@ export class SessionRead {
 
   /** @param waiter - receives the first reply that is at least as new as the session's state */
   constructor(
-    private readonly parts: SessionReadDeps,
+    private readonly deps: SessionReadDeps,
     private readonly key: string,
     options: GetOptions,
     private readonly deadlineMs: number,
-    private readonly standing: SeenKeyState | undefined,
+    private readonly seenState: SeenKeyState | undefined,
     private readonly waiter: Waiter<GetResult>,
   ) {
     this.#options = captureOptions(options, GET);
@@ -61,22 +61,22 @@ export class SessionRead {
       },
       reject: (error) => this.waiter.reject(error),
     };
-    this.parts.dispatch.get(this.key, this.#options, this.deadlineMs, first, { after: this.standing });
+    this.deps.dispatch.get(this.key, this.#options, this.deadlineMs, first, { after: this.seenState });
   }
 
   #shows(reply: ValueReply): boolean {
-    return isAtLeastAsNew(this.standing, reply);
+    return isAtLeastAsNew(this.seenState, reply);
   }
 
   #askAll(): void {
-    const { clock } = this.parts;
+    const { clock } = this.deps;
     const signal = signalOf(this.#options);
     this.#end = new AbortController();
     if (signal !== undefined) this.#endWith(signal, this.#end);
     this.#pauses.add(clock.setTimer(Math.max(0, this.deadlineMs - clock.monotonicMs()), () => this.#giveUp()));
-    const { nodes } = this.parts.engine;
-    const homes = nodes.ring.homeReplicas(this.key);
-    for (const { id, pipe } of nodes.members) if (pipe?.ready === true && homes.includes(id)) this.#ask(pipe, 0);
+    const { nodes } = this.deps.engine;
+    const replicas = nodes.ring.replicasOf(this.key);
+    for (const { id, pipe } of nodes.members) if (pipe?.ready === true && replicas.includes(id)) this.#ask(pipe, 0);
   }
 
   #endWith(signal: AbortSignal, end: AbortController): void {
@@ -95,7 +95,7 @@ export class SessionRead {
       },
     };
     const options = { ...this.#options, signal: this.#end!.signal };
-    this.parts.dispatch.get(this.key, options, this.deadlineMs, waiter, { after: this.standing, target });
+    this.deps.dispatch.get(this.key, options, this.deadlineMs, waiter, { after: this.seenState, target });
   }
 
   #answered(target: AttemptChannel, times: number, result: GetResult, reply: Reply): void {
@@ -111,13 +111,13 @@ export class SessionRead {
    */
   #areAllEmpty(last: AttemptChannel): boolean {
     const empty = [...this.#findings].filter(([name, finding]) => finding === 'empty' && name !== last.name);
-    return empty.length + 1 >= this.parts.engine.nodes.ring.homeReplicas(this.key).length;
+    return empty.length + 1 >= this.deps.engine.nodes.ring.replicasOf(this.key).length;
   }
 
   #again(target: AttemptChannel, times: number, finding: Finding): void {
     if (this.#isOver) return;
     this.#findings.set(target.name, finding);
-    const { clock, random } = this.parts;
+    const { clock, random } = this.deps;
     const pauseMs = random.unit() * exponentialBackoffMs(times, PAUSE_MIN_MS, PAUSE_MAX_MS);
     const pause = clock.setTimer(pauseMs, () => {
       this.#pauses.delete(pause);
@@ -130,14 +130,14 @@ export class SessionRead {
     this.#finish(() => this.waiter.reject(notCaughtUp(this.key, this.#findings)));
   }
 
-  #finish(tell: () => void): void {
+  #finish(notify: () => void): void {
     if (this.#isOver) return;
     this.#isOver = true;
     for (const pause of this.#pauses) pause.cancel();
     this.#pauses.clear();
-    tell();
+    notify();
     // Defer cancelling the polls, because this code runs inside the reply handler of one of them.
-    this.parts.clock.defer(() => this.#end?.abort(new Error('the session read has ended')));
+    this.deps.clock.defer(() => this.#end?.abort(new Error('the session read has ended')));
   }
 }
 

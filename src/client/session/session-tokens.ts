@@ -25,8 +25,8 @@ export class SessionTokens {
     this.#secret = macKey('session', cluster, secret);
   }
 
-  make(standings: ReadonlyMap<KeyHash, SeenKeyState>): string {
-    const encoded = encodeSeenStates(standings);
+  make(seenStates: ReadonlyMap<KeyHash, SeenKeyState>): string {
+    const encoded = encodeSeenStates(seenStates);
     return this.seal.toText(joinMac(encoded, this.seal.mac(this.#secret, encoded)));
   }
 
@@ -41,9 +41,9 @@ export class SessionTokens {
           `up to ${SESSION_TOKEN_VERSION}): upgrade this SDK, or start a session without the token`,
       );
     }
-    const parts = splitMac(bytes);
-    if (parts === undefined || !sameMac(parts.mac, this.seal.mac(this.#secret, parts.encoded))) refuse(NOT_OURS);
-    return decodeSeenStates(parts.encoded) ?? refuse(NOT_OURS);
+    const sealed = splitMac(bytes);
+    if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded))) refuse(NOT_OURS);
+    return decodeSeenStates(sealed.encoded) ?? refuse(NOT_OURS);
   }
 }
 

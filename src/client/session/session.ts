@@ -52,14 +52,14 @@ export class Session {
   readonly #keysMax: number;
 
   /** Internal: use `client.session()`. Throws INVALID_ARGUMENT. */
-  constructor(options: SessionOptions, parts: SessionDeps) {
-    const { engine, seal, cursorSecret } = parts;
-    this.#deps = parts;
+  constructor(options: SessionOptions, deps: SessionDeps) {
+    const { engine, seal, cursorSecret } = deps;
+    this.#deps = deps;
     this.#keysMax = checkKeysMax(options);
     this.#tokens = new SessionTokens(seal, engine.nodes.view.name, cursorSecret);
     this.#seenVersions = new SeenVersions(options.token === undefined ? new Map() : this.#tokens.read(options.token));
     // Order this client's writes after everything in the token, including other clients' writes.
-    engine.follow(this.#seenVersions.newest);
+    engine.advancePast(this.#seenVersions.newest);
   }
 
   /**
@@ -133,7 +133,7 @@ export class Session {
     const result = await incrementer.run(key, by, options, {
       above: this.#seen(key),
       onReply: (reply) => {
-        write.stands = this.#seenVersions.wrote(key, false, reply, engine.nodes.ring.homeReplicas(key).length);
+        write.stands = this.#seenVersions.wrote(key, false, reply, engine.nodes.ring.replicasOf(key).length);
       },
     });
     // The fallback reports no ballot, so a read supplies one. A failed read must not fail an applied increment.
@@ -176,9 +176,9 @@ export class Session {
   ): Waiter<MutateResult> {
     return {
       resolve: (result, reply: Reply) => {
-        const homeReplicas = this.#deps.engine.nodes.ring.homeReplicas(key).length;
-        const stands = this.#seenVersions.wrote(key, isDelete, reply as MutateReply, homeReplicas);
-        resolve(stands ? result : { ...result, receipt: supersededReceipt(result.receipt) });
+        const replicaCount = this.#deps.engine.nodes.ring.replicasOf(key).length;
+        const isEffective = this.#seenVersions.wrote(key, isDelete, reply as MutateReply, replicaCount);
+        resolve(isEffective ? result : { ...result, receipt: supersededReceipt(result.receipt) });
       },
       reject,
     };

@@ -118,7 +118,13 @@ export class KeyRequests {
    * Looks up a write's outcome. A write that was not applied is blocked from applying later, and reported as
    * CONDITION_FAILED.
    */
-  lookUp(sought: WriteRef, key = this.#key): ReturnType<Dispatch['look']> {
-    return this.context.dispatch.look(key, sought, this.#level, { signal: this.#controller?.signal }, this.#deadlineMs);
+  lookUp(writeRef: WriteRef, key = this.#key): ReturnType<Dispatch['lookUp']> {
+    return this.context.dispatch.lookUp(
+      key,
+      writeRef,
+      this.#level,
+      { signal: this.#controller?.signal },
+      this.#deadlineMs,
+    );
   }
 }

@@ -40,8 +40,8 @@ export class ChangeDeduplicator {
 
   /** Returns whether the last delivered state of the key already includes this change. */
   shows({ key, accepted }: KeyChange): boolean {
-    const told = this.#of(key);
-    return told !== undefined && compareBallots(told.accepted, accepted) >= 0;
+    const delivered = this.#of(key);
+    return delivered !== undefined && compareBallots(delivered.accepted, accepted) >= 0;
   }
 
   /**
@@ -51,7 +51,7 @@ export class ChangeDeduplicator {
    * @param isLast - true on the final retry, which accepts a state older than `change`. The reported write may never
    * reach a majority, or may be a deletion whose tombstone was purged.
    */
-  async look(key: string, change: Ballot, isLast = false): Promise<ReadOutcome> {
+  async readChange(key: string, change: Ballot, isLast = false): Promise<ReadOutcome> {
     try {
       const { result, stored, accepted } = await this.reads.read(key, isNone(change));
       const isBehind = compareBallots(accepted, change) < 0;
@@ -89,21 +89,21 @@ export class ChangeDeduplicator {
 
   #isNewState(key: string, state: DeliveredState): boolean {
     const { accepted, version } = state;
-    const told = this.#of(key);
-    const order = compareBallots(accepted, told?.accepted ?? NO_BALLOT);
-    if (order > 0 || told === undefined) this.#keep(key, state);
-    return told === undefined || (order >= 0 && told.version !== version);
+    const delivered = this.#of(key);
+    const order = compareBallots(accepted, delivered?.accepted ?? NO_BALLOT);
+    if (order > 0 || delivered === undefined) this.#keep(key, state);
+    return delivered === undefined || (order >= 0 && delivered.version !== version);
   }
 
   #of(key: string): DeliveredState | undefined {
     return this.#recent.get(key) ?? this.#earlier.get(key);
   }
 
-  #keep(key: string, told: DeliveredState): void {
+  #keep(key: string, delivered: DeliveredState): void {
     if (this.#recent.size >= TRACKED_KEYS) {
       this.#earlier = this.#recent;
       this.#recent = new Map();
     }
-    this.#recent.set(key, told);
+    this.#recent.set(key, delivered);
   }
 }

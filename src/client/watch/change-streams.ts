@@ -55,20 +55,20 @@ export class ChangeStreams {
 
   /** @param known - the change log positions to resume from */
   constructor(
-    parts: ChangeStreamsDeps,
+    deps: ChangeStreamsDeps,
     range: ChangedRange,
     known: ChangeLogPositions | undefined,
     events: ChangeStreamsEvents,
   ) {
-    this.#deps = parts;
+    this.#deps = deps;
     this.#range = range;
     this.#events = events;
     this.#coverage = new GapDetector(known);
   }
 
   /** The position in each node's change log up to which all changes have been reported. */
-  get places(): ChangeLogPositions {
-    return this.#coverage.places;
+  get positions(): ChangeLogPositions {
+    return this.#coverage.positions;
   }
 
   /**
@@ -79,8 +79,8 @@ export class ChangeStreams {
   }
 
   /** Whether all changes made before the streams were opened have been reported. */
-  get hasToldAll(): boolean {
-    return this.#isBegun && this.#coverage.isRead(this.#deps.nodes.ring.callersHomes);
+  get isCaughtUp(): boolean {
+    return this.#isBegun && this.#coverage.isRead(this.#deps.nodes.ring.userReplicaSets);
   }
 
   /**
@@ -127,7 +127,7 @@ export class ChangeStreams {
   }
 
   #meetsMajorities(has: (node: string) => boolean): boolean {
-    return meetsMajorities(this.#deps.nodes.ring.callersHomes, has);
+    return meetsMajorities(this.#deps.nodes.ring.userReplicaSets, has);
   }
 
   #checkIsolation(unreachable: readonly string[], nowMs: number): void {
@@ -141,7 +141,7 @@ export class ChangeStreams {
     this.#events.refused(permanentRefusal('UNAVAILABLE', message, this.#lastError));
   }
 
-  #noteHeard(): void {
+  #recordActivity(): void {
     this.#isConnected ||= this.#meetsMajorities((node) => this.#isOpen(node));
     if (this.#isConnected) this.#heardAtMs = this.#deps.clock.physicalMicros() / 1_000;
   }
@@ -173,7 +173,7 @@ export class ChangeStreams {
         if (isPermanent(reason)) this.#events.refused(reason);
       },
     };
-    stream.end = this.#deps.transport.follow(address, this.#range, this.#coverage.placeOf(node), listener, node);
+    stream.end = this.#deps.transport.follow(address, this.#range, this.#coverage.positionOf(node), listener, node);
   }
 
   #failed(node: string): void {
@@ -195,7 +195,7 @@ export class ChangeStreams {
       for (const other of [...this.#streams.keys()]) if (other !== node) this.#leave(other);
       this.start();
     } else this.#checkCoverage();
-    this.#noteHeard();
+    this.#recordActivity();
     // Wake the watcher with an empty change list so that it sees the new position. An idle node would not wake it until
     // the next heartbeat.
     this.#events.changed([]);
@@ -203,13 +203,13 @@ export class ChangeStreams {
 
   #onPage(node: string, { changes, position }: ChangePage): void {
     this.#coverage.reached(node, position);
-    this.#noteHeard();
+    this.#recordActivity();
     this.#events.changed(changes);
     if (!this.#coverage.isComplete) this.#checkCoverage();
   }
 
   #checkCoverage(): void {
-    const verdict = this.#coverage.judge(this.#deps.nodes.ring.callersHomes);
+    const verdict = this.#coverage.judge(this.#deps.nodes.ring.userReplicaSets);
     if (verdict === 'broken') this.#events.broken();
     else if (verdict === 'whole' && !this.#isBegun) {
       this.#isBegun = true;

@@ -13,7 +13,7 @@ import { refuse } from '../calls/settings.js';
 export const CURSOR_LIFETIME_MS = 3 * 3_600_000;
 
 interface WatchCursor {
-  readonly places: ChangeLogPositions;
+  readonly positions: ChangeLogPositions;
   /** The last key delivered by a snapshot: '' at its start, or undefined if no snapshot is in progress. */
   readonly through: string | undefined;
 }
@@ -44,8 +44,8 @@ export class WatchCursors {
     this.#secret = macKey('watch', cluster, secret);
   }
 
-  make({ places, through }: WatchCursor, nowMs: number): string {
-    const listed = [...places].map(([node, { log, position }]) => [node, log, position] as const);
+  make({ positions, through }: WatchCursor, nowMs: number): string {
+    const listed = [...positions].map(([node, { log, position }]) => [node, log, position] as const);
     const written: Written = [rangeFingerprint(this.range), Math.round(nowMs), listed, through ?? null];
     const encoded = new TextEncoder().encode(JSON.stringify(written));
     return this.seal.toText(joinMac(encoded, this.seal.mac(this.#secret, encoded)));
@@ -55,15 +55,15 @@ export class WatchCursors {
   read(text: unknown, nowMs: number): DatedCursor {
     if (typeof text !== 'string') refuse(`a cursor must be a string, not ${typeof text}`);
     const bytes = this.seal.fromText(text);
-    const parts = bytes && splitMac(bytes);
-    if (parts === undefined || !sameMac(parts.mac, this.seal.mac(this.#secret, parts.encoded))) refuse(NOT_OURS);
-    const [fingerprint, atMs, places, through] = JSON.parse(new TextDecoder().decode(parts.encoded)) as Written;
+    const sealed = bytes && splitMac(bytes);
+    if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded))) refuse(NOT_OURS);
+    const [fingerprint, atMs, positions, through] = JSON.parse(new TextDecoder().decode(sealed.encoded)) as Written;
     if (fingerprint !== rangeFingerprint(this.range))
       refuse('the cursor was made with another range: pass the same prefix, from and to, or begin without a cursor');
     if (nowMs - atMs > CURSOR_LIFETIME_MS) refuse(TOO_OLD);
     return {
       atMs,
-      places: new Map(places.map(([node, log, position]) => [node, { log, position }])),
+      positions: new Map(positions.map(([node, log, position]) => [node, { log, position }])),
       through: through ?? undefined,
     };
   }

@@ -43,7 +43,7 @@ export interface WatcherDeps {
   readonly cursors: WatchCursors;
 }
 
-interface PromiseEnds {
+interface PromiseResolvers {
   readonly resolve: () => void;
   readonly reject: (reason: Error) => void;
 }
@@ -51,13 +51,13 @@ interface PromiseEnds {
 interface Waiting {
   readonly accepted: Ballot;
   /** The number of successful reads of the key that did not yet show the reported change. */
-  readonly looks: number;
+  readonly staleReads: number;
   readonly failures: number;
 }
 
 /** The progress of a scan over the watched range. */
 interface Snapshot {
-  readonly tellsDeleted: boolean;
+  readonly reportsDeletion: boolean;
   listing: KeyPages | undefined;
   /** The last key that the snapshot delivered. */
   through: string;
@@ -100,25 +100,25 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   #isPaused = false;
   #batchSize = READ_CONCURRENCY;
   #wake: () => void = () => undefined;
-  #settle!: PromiseEnds;
-  #settleCaughtUp!: PromiseEnds;
+  #settle!: PromiseResolvers;
+  #settleCaughtUp!: PromiseResolvers;
 
   /** Internal: use `client.watch`. */
-  constructor(parts: WatcherDeps, range: KeyRange, from: DatedCursor | 'now' | 'snapshot', onEnd: () => void) {
-    this.#deps = parts;
+  constructor(deps: WatcherDeps, range: KeyRange, from: DatedCursor | 'now' | 'snapshot', onEnd: () => void) {
+    this.#deps = deps;
     this.#range = range;
     this.#onEnd = onEnd;
-    this.#deduplicator = new ChangeDeduplicator(parts.reads);
+    this.#deduplicator = new ChangeDeduplicator(deps.reads);
     this.begun = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
     this.caughtUp = new Promise((resolve, reject) => (this.#settleCaughtUp = { resolve, reject }));
     for (const promise of [this.begun, this.caughtUp]) promise.catch(() => undefined);
     const known = typeof from === 'string' ? undefined : from;
-    this.#positions = known?.places;
-    this.#startedAtMs = known?.atMs ?? parts.clock.physicalMicros() / 1_000;
-    if (from === 'snapshot') this.#snapshot = { tellsDeleted: false, listing: undefined, through: '' };
+    this.#positions = known?.positions;
+    this.#startedAtMs = known?.atMs ?? deps.clock.physicalMicros() / 1_000;
+    if (from === 'snapshot') this.#snapshot = { reportsDeletion: false, listing: undefined, through: '' };
     if (known?.through !== undefined)
-      this.#snapshot = { tellsDeleted: true, listing: undefined, through: known.through };
-    this.#nodes = new ChangeStreams({ ...parts, nodes: parts.engine.nodes }, range, known?.places, {
+      this.#snapshot = { reportsDeletion: true, listing: undefined, through: known.through };
+    this.#nodes = new ChangeStreams({ ...deps, nodes: deps.engine.nodes }, range, known?.positions, {
       changed: (changes) => this.#changed(changes),
       begun: () => this.#begun(),
       broken: () => this.#broken(),
@@ -133,7 +133,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
    * makes the resumed watch scan the whole range.
    */
   get cursor(): string {
-    const known = { places: this.#positions ?? new Map(), through: this.#snapshot?.through };
+    const known = { positions: this.#positions ?? new Map(), through: this.#snapshot?.through };
     return this.#deps.cursors.make(known, this.#connectedAtMs);
   }
 
@@ -163,7 +163,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     for (const change of changes) {
       if (this.#deduplicator.shows(change)) continue;
       const { key, accepted } = change;
-      this.#enqueue(key, { accepted, looks: 0, failures: 0 });
+      this.#enqueue(key, { accepted, staleReads: 0, failures: 0 });
     }
     if (this.#waiting.size > WAITING_MAX) {
       this.#isPaused = true;
@@ -179,7 +179,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   #begun(): void {
-    this.#positions ??= this.#nodes.places;
+    this.#positions ??= this.#nodes.positions;
     this.#settle.resolve();
     this.#wake();
   }
@@ -189,7 +189,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     if (this.#deps.clock.physicalMicros() / 1_000 - this.#connectedAtMs > CURSOR_LIFETIME_MS)
       return this.#fail(permanentRefusal('UNAVAILABLE', DISCONNECTED_TOO_LONG));
     this.#positions = undefined;
-    this.#snapshot = { tellsDeleted: true, listing: undefined, through: '' };
+    this.#snapshot = { reportsDeletion: true, listing: undefined, through: '' };
     this.#nodes.restart();
   }
 
@@ -227,9 +227,9 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     }
   }
 
-  #noteCaughtUp(): void {
+  #checkCaughtUp(): void {
     const isBehind = this.#snapshot !== undefined || this.#waiting.size > 0 || this.#early.size > 0;
-    if (!isBehind && this.#positions !== undefined && this.#nodes.hasToldAll) this.#settleCaughtUp.resolve();
+    if (!isBehind && this.#positions !== undefined && this.#nodes.isCaughtUp) this.#settleCaughtUp.resolve();
   }
 
   /** Waits until there are changes or snapshot keys to deliver, or the watch ends. */
@@ -239,14 +239,14 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
       (this.#snapshot !== undefined && this.#positions !== undefined) ||
       this.#end.signal.aborted;
     while (!hasWork()) {
-      this.#advanceCursor(this.#nodes.places);
-      this.#noteCaughtUp();
+      this.#advanceCursor(this.#nodes.positions);
+      this.#checkCaughtUp();
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
 
   async *#deliverChanges(): AsyncGenerator<WatchedChange<T>, void, undefined> {
-    const places = this.#positions === undefined ? undefined : this.#nodes.places;
+    const positions = this.#positions === undefined ? undefined : this.#nodes.positions;
     const waiting = [...this.#waiting];
     this.#waiting = new Map();
     if (this.#isPaused) this.#resume();
@@ -255,17 +255,17 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
       const part = waiting.slice(at, at + this.#batchSize);
       at += part.length;
       const looks = await this.#awaitBatch(
-        part.map(([key, one]) => this.#deduplicator.look(key, one.accepted, one.looks >= REREADS_MAX)),
+        part.map(([key, one]) => this.#deduplicator.readChange(key, one.accepted, one.staleReads >= REREADS_MAX)),
       );
       part.forEach(([key, one], index) => this.#scheduleReread(key, one, looks[index]!));
       const changed = looks.flatMap((look) => (look.kind === 'changed' ? [look.result] : []));
       const isLast = at >= waiting.length;
       for (const [index, result] of changed.entries()) {
-        if (isLast && index === changed.length - 1) this.#advanceCursor(places);
+        if (isLast && index === changed.length - 1) this.#advanceCursor(positions);
         yield this.#changeOf(result, false);
       }
     }
-    this.#advanceCursor(places);
+    this.#advanceCursor(positions);
   }
 
   /** Waits for reads that have just started, and sizes the next batch by how long they take. */
@@ -283,8 +283,8 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   /** Advances the cursor, unless a change is still waiting to be re-read. */
-  #advanceCursor(places: ChangeLogPositions | undefined): void {
-    if (places !== undefined && this.#positions !== undefined && this.#early.size === 0) this.#positions = places;
+  #advanceCursor(positions: ChangeLogPositions | undefined): void {
+    if (positions !== undefined && this.#positions !== undefined && this.#early.size === 0) this.#positions = positions;
   }
 
   /** Schedules another read of the key if the last read failed or did not yet show the reported change. */
@@ -294,12 +294,15 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     if (pending !== undefined && compareBallots(pending.change.accepted, change.accepted) > 0) return;
     pending?.timer.cancel();
     this.#early.delete(key);
-    const { looks, failures } = change;
+    const { staleReads, failures } = change;
     if (kind !== 'failed' && kind !== 'early') return;
     const timer = this.#deps.clock.setTimer(
-      exponentialBackoffMs(looks + failures, REREAD_MIN_MS, REREAD_MAX_MS),
+      exponentialBackoffMs(staleReads + failures, REREAD_MIN_MS, REREAD_MAX_MS),
       () => {
-        this.#enqueue(key, kind === 'failed' ? { ...change, failures: failures + 1 } : { ...change, looks: looks + 1 });
+        this.#enqueue(
+          key,
+          kind === 'failed' ? { ...change, failures: failures + 1 } : { ...change, staleReads: staleReads + 1 },
+        );
         this.#wake();
       },
     );
@@ -312,12 +315,12 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     for (let at = 0; at < keys.length;) {
       const part = keys.slice(at, at + this.#batchSize);
       at += part.length;
-      const looks = await this.#awaitBatch(part.map((key) => this.#deduplicator.look(key, NO_BALLOT)));
+      const looks = await this.#awaitBatch(part.map((key) => this.#deduplicator.readChange(key, NO_BALLOT)));
       const unanswered = looks.findIndex(({ kind }) => kind === 'failed');
       // Deliver every successful read even if another failed, because the deduplicator would drop it on a retry.
       for (const [index, look] of looks.entries()) {
         if (unanswered < 0 || index < unanswered) snapshot.through = part[index]!;
-        if (look.kind === 'changed' && (look.result.found || snapshot.tellsDeleted))
+        if (look.kind === 'changed' && (look.result.found || snapshot.reportsDeletion))
           yield this.#changeOf(look.result, true);
       }
       if (unanswered >= 0) await this.#listAgain(snapshot);
@@ -329,7 +332,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   async #keysOf(snapshot: Snapshot): Promise<readonly string[]> {
     const { engine } = this.#deps;
     const rest = snapshot.through === '' ? this.#range : restAfter(this.#range, snapshot.through);
-    snapshot.listing ??= new KeyPages(this.#deps, rest, { deleted: snapshot.tellsDeleted });
+    snapshot.listing ??= new KeyPages(this.#deps, rest, { deleted: snapshot.reportsDeletion });
     try {
       return await snapshot.listing.next(LIST_BATCH_MAX, engine.exactNow() + LISTING_TIMEOUT_MS, this.#end.signal);
     } catch (error) {

@@ -39,9 +39,9 @@ export class Watches {
   readonly #followed = new Map<ChangeStreams, KeyListener>();
   #isClosed = false;
 
-  constructor(parts: WatchesDeps) {
-    this.#deps = parts;
-    this.#reads = new SharedReads(parts.dispatch, parts.codec);
+  constructor(deps: WatchesDeps) {
+    this.#deps = deps;
+    this.#reads = new SharedReads(deps.dispatch, deps.codec);
   }
 
   /**
@@ -74,8 +74,8 @@ export class Watches {
   /** Reports changed keys without their values. Returns a function that unsubscribes. */
   follow(listener: KeyListener): () => void {
     if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLOSED);
-    const parts = { ...this.#deps, nodes: this.#deps.engine.nodes, reads: this.#reads };
-    const nodes = new ChangeStreams(parts, EVERY_KEY, undefined, {
+    const deps = { ...this.#deps, nodes: this.#deps.engine.nodes, reads: this.#reads };
+    const nodes = new ChangeStreams(deps, EVERY_KEY, undefined, {
       changed: (changes) => {
         if (changes.length > 0) listener.changed(changes);
       },
@@ -92,7 +92,7 @@ export class Watches {
   }
 
   /** Like {@link follow}, but omits lock queues. A key that could be one is read first, and so is reported later. */
-  followUserKeys(listener: KeyListener): () => void {
+  subscribeToUserKeys(listener: KeyListener): () => void {
     let isStopped = false;
     const report = (changes: readonly KeyChange[]): void => {
       if (changes.length > 0 && !isStopped && !this.#isClosed) listener.changed(changes);

@@ -40,7 +40,7 @@ interface Kind {
 
 const RATE_CHART: Omit<Kind, 'target' | 'lines'> = {
   height: 104,
-  scale: { range: (_, __, most) => [0, roundedUp(Math.max(10, most || 0))] },
+  scale: { range: (_, __, max) => [0, roundedUp(Math.max(10, max || 0))] },
   label: (value) => value.toLocaleString('en', { notation: 'compact' }),
 };
 const SHARE_CHART: Omit<Kind, 'target' | 'lines'> = {
@@ -57,7 +57,7 @@ const KINDS: readonly Kind[] = [
     lines: [({ p50 }) => p50 && Math.max(LATENCY_MS_MIN, p50), ({ p99 }) => p99 && Math.max(LATENCY_MS_MIN, p99)],
     scale: {
       distr: LOGARITHMIC,
-      range: (_, least, most) => [Math.min(0.5, least || 0.5), Math.max(20, most || 20) * 1.1],
+      range: (_, min, max) => [Math.min(0.5, min || 0.5), Math.max(20, max || 20) * 1.1],
     },
     label: (value) => milliseconds(value).replace(/\.0+ /, ' '),
     ticks: [0.01, 0.1, 1, 10, 100, 1_000, 10_000],
@@ -143,7 +143,7 @@ export class Charts {
           ...axis,
           font,
           size: AXIS_WIDTH,
-          splits: (_, __, least, most) => ticks?.filter((tick) => tick >= least && tick <= most) ?? [0, most / 2, most],
+          splits: (_, __, min, max) => ticks?.filter((tick) => tick >= min && tick <= max) ?? [0, max / 2, max],
           values: (_, at) => at.map(label),
           filter: (_, at) => at,
         },

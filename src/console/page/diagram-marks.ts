@@ -35,14 +35,14 @@ export class NodeMark {
   }
 
   show({ id, state, slowMs }: NodeView, isPicked: boolean, isApart: boolean): void {
-    const said = state !== 'up' ? STATES[state] : slowMs > 0 ? `+${slowMs} ms` : '';
+    const text = state !== 'up' ? STATES[state] : slowMs > 0 ? `+${slowMs} ms` : '';
     set(this.root, {
       class: `node ${state}${isPicked ? ' picked' : ''}${isApart ? ' apart' : ''}`,
       'aria-pressed': String(isPicked),
       'aria-label': `Node ${id}: ${STATES[state]}${isApart ? ', isolated' : ''}`,
     });
-    set(this.#name, { y: said === '' ? 5 : -1 });
-    setText(this.#state, said);
+    set(this.#name, { y: text === '' ? 5 : -1 });
+    setText(this.#state, text);
   }
 
   moveTo({ x, y }: Point): void {
@@ -57,17 +57,17 @@ export class LinkMark {
   readonly root = svg('g', { class: 'link', role: 'button', tabindex: 0 }, this.#line, this.#touch, this.#label);
 
   show({ a, b, state, roundTripMs, fault = '' }: LinkView, canCut: boolean): void {
-    const said = { up: milliseconds(roundTripMs), cut: `✕ ${fault}`, hurt: fault, lost: 'unreachable' }[state];
+    const text = { up: milliseconds(roundTripMs), cut: `✕ ${fault}`, hurt: fault, lost: 'unreachable' }[state];
     const action = fault === '' ? ' Cut link' : ' Restore link';
     set(this.root, {
       class: `link ${state}`,
       'data-link': `${a}-${b}`,
       'aria-pressed': String(fault !== ''),
-      'aria-label': `Link ${a} to ${b}: ${said}.${canCut ? action : ''}`,
+      'aria-label': `Link ${a} to ${b}: ${text}.${canCut ? action : ''}`,
       'aria-disabled': canCut ? undefined : 'true',
       tabindex: canCut ? 0 : undefined,
     });
-    setText(this.#label, said);
+    setText(this.#label, text);
   }
 
   moveTo({ from, to }: { readonly from: Point; readonly to: Point }): void {

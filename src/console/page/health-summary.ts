@@ -34,13 +34,13 @@ function problemOf(view: ConsoleView): string | undefined {
   const { nodes, links, sides } = view;
   const partition = sides.length > 1 ? faultsNow(view).find((label) => label.includes(' | ')) : undefined;
   // During a partition, unready nodes and lost links are expected, so they are not listed.
-  const isInTrouble = ({ state }: NodeView): boolean =>
+  const isUnhealthy = ({ state }: NodeView): boolean =>
     ['silent', 'starting', 'learning', 'joining'].includes(state) || (state === 'not-ready' && partition === undefined);
   const isUp = (id: string): boolean => nodes.some((node) => node.id === id && node.state === 'up');
   const lost = links.filter(({ a, b, state }) => state === 'lost' && isUp(a) && isUp(b));
   const parts = [
     ...faultsNow(view).map((label) => (label === partition ? `Partition: ${label}` : label)),
-    ...nodes.filter(isInTrouble).map(({ id, state }) => `${id} is ${state.replace('-', ' ')}`),
+    ...nodes.filter(isUnhealthy).map(({ id, state }) => `${id} is ${state.replace('-', ' ')}`),
     ...(partition === undefined ? lost.map(({ a, b }) => `${a}—${b} cannot reach each other`) : []),
   ];
   if (parts.length === 0) return undefined;

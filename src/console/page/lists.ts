@@ -24,7 +24,7 @@ export class Lists {
   show({ recent, conflicts, conflictCount, nowMs }: ConsoleView): void {
     // Freeze the list while it has the pointer or the focus, so that the user can read and select text.
     if (!this.#recent.matches(':hover, :focus-within')) {
-      const lines = recent.slice(0, RECENT_SHOWN).map((one) => happening(one, nowMs));
+      const lines = recent.slice(0, RECENT_SHOWN).map((one) => eventItem(one, nowMs));
       this.#recent.replaceChildren(
         ...(lines.length > 0
           ? lines
@@ -50,14 +50,14 @@ export class Lists {
   }
 }
 
-function happening({ kind, level, text, times, atMs }: EventView, nowMs: number): HTMLElement {
+function eventItem({ kind, level, text, times, atMs }: EventView, nowMs: number): HTMLElement {
   const [what = '', ...rest] = text.split(': ');
-  const said = rest.join(': ');
+  const description = rest.join(': ');
   return el(
     'li',
     { class: `${kind}${level === undefined ? '' : ` level-${level}`}` },
     el('i', { 'aria-hidden': 'true' }, MARKS[kind]),
-    el('span', {}, el('strong', {}, what), said === '' ? '' : `  ${said}`),
+    el('span', {}, el('strong', {}, what), description === '' ? '' : `  ${description}`),
     el('small', {}, times > 1 ? `× ${times}` : ago(nowMs - atMs)),
   );
 }

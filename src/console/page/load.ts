@@ -9,8 +9,8 @@ const LEVELS: readonly (readonly [value: LoadSettings['level'], label: string])[
   ['ALL', 'ALL'],
 ];
 /** The rate slider is logarithmic, from 5 to 2000 requests per second. */
-const RATE_LEAST = 5;
-const RATE_MOST = 2_000;
+const RATE_MIN = 5;
+const RATE_MAX = 2_000;
 const STEPS = 100;
 
 export class LoadForm {
@@ -71,11 +71,11 @@ export class LoadForm {
 }
 
 function rateOf(step: number): number {
-  const rate = RATE_LEAST * (RATE_MOST / RATE_LEAST) ** (step / STEPS);
+  const rate = RATE_MIN * (RATE_MAX / RATE_MIN) ** (step / STEPS);
   const grain = rate < 50 ? 5 : rate < 500 ? 10 : 50;
   return Math.round(rate / grain) * grain;
 }
 
 function stepOf(rate: number): number {
-  return Math.round((Math.log(rate / RATE_LEAST) / Math.log(RATE_MOST / RATE_LEAST)) * STEPS);
+  return Math.round((Math.log(rate / RATE_MIN) / Math.log(RATE_MAX / RATE_MIN)) * STEPS);
 }

@@ -26,14 +26,14 @@ export class RingDiagram {
   readonly #root = byId('ring', SVGSVGElement);
   readonly #nodes = new Map<string, NodeMark>();
   readonly #links = new Map<string, LinkMark>();
-  readonly #wall = svg('line', { class: 'wall' });
+  readonly #divider = svg('line', { class: 'wall' });
   #view: ConsoleView | undefined;
   /** The requested partition, shown until the server responds so that dragged nodes do not jump back. */
   #wanted: readonly string[] | undefined;
   #dragged: { readonly node: string; at: Point; hasMoved: boolean; readonly from: Point } | undefined;
 
   constructor(private readonly actions: RingActions) {
-    this.#root.append(svg('circle', { class: 'orbit', cx: CENTRE.x, cy: CENTRE.y, r: RING_RADIUS }), this.#wall);
+    this.#root.append(svg('circle', { class: 'orbit', cx: CENTRE.x, cy: CENTRE.y, r: RING_RADIUS }), this.#divider);
     this.#root.addEventListener('pointermove', (event) => this.#drag(event));
     this.#root.addEventListener('pointerup', () => this.#drop());
     this.#root.addEventListener('pointercancel', () => this.#drop());
@@ -70,7 +70,7 @@ export class RingDiagram {
       mark = new LinkMark();
       this.#links.set(name, mark);
       // Draw links below the nodes but above the partition line, which would otherwise cover their labels.
-      this.#wall.after(mark.root);
+      this.#divider.after(mark.root);
       pressable(mark.root, () => {
         const link = this.#view?.links.find((one) => one.a === a && one.b === b);
         if (link !== undefined) this.actions.toggleLink(link);
@@ -87,9 +87,9 @@ export class RingDiagram {
     for (const [id, point] of at) this.#nodes.get(id)!.moveTo(point);
     for (const { a, b } of view.links) this.#links.get(nameOf({ a, b }))!.moveTo(linkEnds(at.get(a)!, at.get(b)!));
     const pick = (isApart: boolean): Point[] => [...at].filter(([id]) => apart.has(id) === isApart).map(([, p]) => p);
-    const wall = partitionLine(pick(true), pick(false));
-    set(this.#wall, { x1: wall?.from.x, y1: wall?.from.y, x2: wall?.to.x, y2: wall?.to.y });
-    this.#wall.classList.toggle('shown', wall !== undefined);
+    const divider = partitionLine(pick(true), pick(false));
+    set(this.#divider, { x1: divider?.from.x, y1: divider?.from.y, x2: divider?.to.x, y2: divider?.to.y });
+    this.#divider.classList.toggle('shown', divider !== undefined);
   }
 
   #positionOf(id: string, index: number, view: ConsoleView, apart: ReadonlySet<string>): Point {

@@ -37,13 +37,13 @@ export class TourPanel {
     if (this.#root.hidden) return;
     this.#draw();
     // Send heartbeats on server updates, because browsers throttle timers in background tabs.
-    if (!isGoing(view) || Date.now() - this.#saidMs < STAY_EVERY_MS) return;
+    if (!isTourRunning(view) || Date.now() - this.#saidMs < STAY_EVERY_MS) return;
     this.#saidMs = Date.now();
     this.actions.stay(this.#page);
   }
 
   #leave(): void {
-    if (!this.#root.hidden && this.#view !== undefined && isGoing(this.#view)) this.actions.leave(this.#page);
+    if (!this.#root.hidden && this.#view !== undefined && isTourRunning(this.#view)) this.actions.leave(this.#page);
   }
 
   #toggle(): void {
@@ -122,6 +122,6 @@ export class TourPanel {
   }
 }
 
-function isGoing({ tour }: ConsoleView): boolean {
+function isTourRunning({ tour }: ConsoleView): boolean {
   return tour.step !== undefined;
 }

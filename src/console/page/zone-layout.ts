@@ -18,10 +18,10 @@ export class ZoneLayout {
 
   /** `sizes` has the number of nodes in each zone. */
   constructor(sizes: readonly number[]) {
-    const most = Math.max(...sizes);
-    this.#columns = Math.ceil(Math.sqrt(most));
+    const max = Math.max(...sizes);
+    this.#columns = Math.ceil(Math.sqrt(max));
     this.width = Math.max(WIDTH_MIN, this.#columns * CELL + 2 * PADDING);
-    this.height = TITLE_HEIGHT + Math.ceil(most / this.#columns) * CELL + PADDING;
+    this.height = TITLE_HEIGHT + Math.ceil(max / this.#columns) * CELL + PADDING;
     const radius = sizes.length === 1 ? 0 : 0.5 / Math.sin(Math.PI / sizes.length);
     this.corners = sizes.map((_, index) => {
       const angle = (index / sizes.length) * 2 * Math.PI;

@@ -45,7 +45,7 @@ export async function costsOf(stage: TourCluster, level: Level): Promise<Costs> 
   const puts: number[] = [];
   const gets: number[] = [];
   const guarantees = new Set<string>();
-  const note = (receipt: Receipt): unknown => guarantees.add(receipt.guarantee);
+  const record = (receipt: Receipt): unknown => guarantees.add(receipt.guarantee);
   for (let i = 0; i < CALLS; i += 1) {
     const caller = stage.caller(stage.nodes[i % stage.nodes.length]!);
     const key = `${KEY_PREFIX}tour/${level}/${i % 6}`;
@@ -53,8 +53,8 @@ export async function costsOf(stage: TourCluster, level: Level): Promise<Costs> 
     const get = await timed(stage, () => caller.get(key, { level }));
     puts.push(put.ms);
     gets.push(get.ms);
-    note(put.value.receipt);
-    note(get.value.receipt);
+    record(put.value.receipt);
+    record(get.value.receipt);
   }
   return { putMs: medianOf(puts), getMs: medianOf(gets), guarantees: [...guarantees].sort() };
 }
@@ -71,14 +71,14 @@ export async function until(stage: TourCluster, what: string, holds: () => Promi
 }
 
 /** Returns a tour key that is replicated on `node`, creating it on first use. */
-export async function keyHeldBy(stage: TourCluster, node: string, notes: TourState): Promise<string> {
-  if (notes.key !== undefined) return notes.key;
+export async function keyHeldBy(stage: TourCluster, node: string, state: TourState): Promise<string> {
+  if (state.key !== undefined) return state.key;
   const run = Math.floor(stage.clock.monotonicMs() * 1_000).toString(36);
   for (let i = 0; i < KEYS_MAX; i += 1) {
     const key = `${KEY_PREFIX}tour/${run}-${i}`;
     const { receipt } = await stage.caller(node).put(key, 'initial value', { level: 'ALL', ttlMs: KEY_TTL_MS });
     if (!receipt.replicas.includes(node)) continue;
-    notes.key = key;
+    state.key = key;
     return key;
   }
   throw retryableRefusal('NOT_FOUND', `None of the ${KEYS_MAX} keys tried has a replica on ${node}.`);

@@ -26,7 +26,7 @@ export interface TourStep {
   readonly title: string;
   /** Introductory text that explains the step. */
   readonly lead: string;
-  perform(stage: TourCluster, notes: TourState): Promise<TourFact[]>;
+  perform(stage: TourCluster, state: TourState): Promise<TourFact[]>;
 }
 
 /** State passed from one step to later steps. */

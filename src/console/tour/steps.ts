@@ -34,10 +34,10 @@ function write(stage: TourCluster, node: string, key: string, value: string) {
 const healthy: TourStep = {
   title: 'A healthy cluster',
   lead: 'Every key is replicated on several nodes, and any node accepts requests. Under PC/EC, a QUORUM request waits for a majority of the replicas. Its receipt states the guarantee that it received.',
-  async perform(stage, notes) {
+  async perform(stage, state) {
     await stage.heal();
     if ((await stage.operator.policy()).policy !== 'PC/EC') await stage.changePolicy('PC/EC');
-    const key = await keyHeldBy(stage, sidesOf(stage).alone, notes);
+    const key = await keyHeldBy(stage, sidesOf(stage).alone, state);
     await untilConverged(stage, key);
     const { putMs, getMs, guarantees } = await costsOf(stage, 'QUORUM');
     const { value: read } = await timed(stage, () => stage.caller(stage.nodes.at(-1)!).get(key, { level: 'QUORUM' }));
@@ -69,9 +69,9 @@ const less: TourStep = {
 const cutUnderPc: TourStep = {
   title: 'Cut the network under PC',
   lead: 'One node is isolated. PC puts consistency first: the minority side rejects requests immediately, applies nothing and names the unreachable nodes. The majority side keeps working.',
-  async perform(stage, notes) {
+  async perform(stage, state) {
     const { alone, other, others } = sidesOf(stage);
-    const key = await keyHeldBy(stage, alone, notes);
+    const key = await keyHeldBy(stage, alone, state);
     await stage.isolate([alone]);
     await until(stage, `${alone} detects the partition`, async () => {
       const read = await attempt(stage.caller(alone).get(key, { level: 'QUORUM' }));
@@ -99,9 +99,9 @@ const cutUnderPc: TourStep = {
 const cutUnderPa: TourStep = {
   title: 'The same cut under PA',
   lead: 'PA/EC puts availability first, so both sides accept requests. The side that cannot meet the level marks its receipts as degraded and eventual. In this step, both sides write the same key.',
-  async perform(stage, notes) {
+  async perform(stage, state) {
     const { alone, other, others } = sidesOf(stage);
-    const key = await keyHeldBy(stage, alone, notes);
+    const key = await keyHeldBy(stage, alone, state);
     await stage.heal();
     await untilConverged(stage, key);
     await stage.changePolicy('PA/EC');
@@ -115,7 +115,7 @@ const cutUnderPa: TourStep = {
     // Wait longer than the maximum clock skew, so that the second write has the higher timestamp.
     await sleep(BETWEEN_SIDES_MS);
     const second = await write(stage, other, key, sides.others);
-    notes.sides = sides;
+    state.sides = sides;
     const [here, there] = await Promise.all(
       [alone, other].map((node) => attempt(stage.caller(node).get(key, { level: 'QUORUM' }))),
     );
@@ -134,8 +134,8 @@ const cutUnderPa: TourStep = {
 const heal: TourStep = {
   title: 'Heal the network',
   lead: 'The links are restored. The replicas compare their data automatically and converge on the newest write of each key.',
-  async perform(stage, notes) {
-    const key = await keyHeldBy(stage, sidesOf(stage).alone, notes);
+  async perform(stage, state) {
+    const key = await keyHeldBy(stage, sidesOf(stage).alone, state);
     const { ms, value: reads } = await timed(stage, async () => {
       await stage.heal();
       return untilConverged(stage, key);
@@ -148,11 +148,11 @@ const heal: TourStep = {
 const ledger: TourStep = {
   title: 'Read the ledger',
   lead: 'Only one of the two acknowledged writes can survive. The conflict ledger records the losing write and the winner. The cluster then returns to PC/EC, which every node must confirm.',
-  async perform(stage, notes) {
-    const facts = await listedConflicts(stage, notes);
+  async perform(stage, state) {
+    const facts = await listedConflicts(stage, state);
     const { ms } = await timed(stage, () => stage.changePolicy('PC/EC'));
     const { alone } = sidesOf(stage);
-    const key = await keyHeldBy(stage, alone, notes);
+    const key = await keyHeldBy(stage, alone, state);
     await stage.caller(alone).put(key, 'final value', { level: 'QUORUM', ttlMs: KEY_TTL_MS });
     const { receipt } = await stage.caller(stage.nodes.at(-1)!).get(key, { level: 'QUORUM' });
     return [

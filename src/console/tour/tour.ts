@@ -16,7 +16,7 @@ const RESTORED_MESSAGE = 'The network was healed and the original policy restore
 
 interface TourDeps {
   readonly stage: TourCluster;
-  readonly note: SavedPolicy | undefined;
+  readonly savedPolicy: SavedPolicy | undefined;
   /** Called when a step begins. */
   readonly changed: () => void;
   /** Queues work behind earlier operator actions. */
@@ -27,12 +27,12 @@ export class Tour {
   /** Time of each browser tab's last heartbeat, in monotonic milliseconds. */
   readonly #pages = new Map<string, number>();
   #changes: TourUndo | undefined;
-  #notes: TourState = {};
+  #state: TourState = {};
   #now: Omit<TourView, 'steps'> = { isBusy: false, facts: [] };
   #timer: NodeJS.Timeout | undefined;
   #ending: Promise<void> | undefined;
 
-  constructor(private readonly parts: TourDeps) {}
+  constructor(private readonly deps: TourDeps) {}
 
   view(): TourView {
     return { steps: TOUR_STEPS.map(({ title, lead }) => ({ title, lead })), ...this.#now };
@@ -40,18 +40,18 @@ export class Tour {
 
   /** Records that the browser tab with id `page` still has the tour open. */
   heartbeat(page: string): void {
-    this.#pages.set(page, this.parts.stage.clock.monotonicMs());
+    this.#pages.set(page, this.deps.stage.clock.monotonicMs());
   }
 
   /** Runs one step of the guided tour. A failure is displayed in the console instead of being thrown. */
   async perform(step: number): Promise<void> {
-    const { stage, note, changed } = this.parts;
-    const changes = (this.#changes ??= new TourUndo(stage, note));
+    const { stage, savedPolicy, changed } = this.deps;
+    const changes = (this.#changes ??= new TourUndo(stage, savedPolicy));
     this.#timer ??= setInterval(() => this.#expirePages(), CHECK_INTERVAL_MS).unref();
     this.#now = { step, isBusy: true, facts: [] };
     changed();
     try {
-      const facts = await TOUR_STEPS[step]!.perform(changes.stage, this.#notes);
+      const facts = await TOUR_STEPS[step]!.perform(changes.stage, this.#state);
       this.#now = { step, isBusy: false, facts };
     } catch (error) {
       const { message } = failureOf(error);
@@ -76,7 +76,7 @@ export class Tour {
     this.#pages.clear();
     if (this.#changes === undefined) return this.#ending;
     this.#changes.abort();
-    this.#ending ??= this.parts.inTurn(() => this.#undo()).finally(() => (this.#ending = undefined));
+    this.#ending ??= this.deps.inTurn(() => this.#undo()).finally(() => (this.#ending = undefined));
     await this.#ending;
   }
 
@@ -84,12 +84,12 @@ export class Tour {
     await this.#changes?.undo();
     clearInterval(this.#timer);
     this.#timer = this.#changes = undefined;
-    this.#notes = {};
+    this.#state = {};
     this.#now = { isBusy: false, facts: [] };
   }
 
   #expirePages(): void {
-    const silentSince = this.parts.stage.clock.monotonicMs() - HEARTBEAT_TIMEOUT_MS;
+    const silentSince = this.deps.stage.clock.monotonicMs() - HEARTBEAT_TIMEOUT_MS;
     for (const [page, heardMs] of this.#pages) if (heardMs < silentSince) this.#pages.delete(page);
     if (this.#pages.size === 0) this.end().catch(() => undefined);
   }

@@ -13,7 +13,7 @@ export class TourUndo {
 
   constructor(
     private readonly cluster: TourCluster,
-    private readonly note: SavedPolicy | undefined,
+    private readonly savedPolicy: SavedPolicy | undefined,
   ) {
     this.stage = {
       nodes: cluster.nodes,
@@ -49,7 +49,7 @@ export class TourUndo {
     const { before, now } = this.#policy;
     const { policy } = await this.cluster.operator.policy();
     if (policy === now && policy !== before) await this.cluster.changePolicy(before);
-    await this.note?.clear();
+    await this.savedPolicy?.clear();
     this.#policy = undefined;
   }
 
@@ -57,7 +57,7 @@ export class TourUndo {
     const cluster = this.#unlessOver();
     const before = this.#policy?.before ?? (await cluster.operator.policy()).policy;
     // Save the original policy first, in case the process exits right after the change.
-    await this.note?.write(before);
+    await this.savedPolicy?.write(before);
     this.#policy = { before, now: policy };
     await cluster.changePolicy(policy);
   }

@@ -100,8 +100,8 @@ function isNumber(number: number, { type, minimum, exclusiveMinimum = -Infinity,
   return isKind && number > exclusiveMinimum && isWithin(number, minimum, maximum);
 }
 
-function isWithin(number: number, least = -Infinity, most = Infinity): boolean {
-  return number >= least && number <= most;
+function isWithin(number: number, min = -Infinity, max = Infinity): boolean {
+  return number >= min && number <= max;
 }
 
 /** Formats a path in JavaScript notation, such as "nodes[0].dial.n2". */

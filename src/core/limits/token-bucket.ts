@@ -37,7 +37,7 @@ export const TOKEN_BUCKET: OptionNames<TokenBucketOptions> = { ratePerSecond: tr
 /**
  * The option names that TokenBucket accepts. The extra two let callers pass throttle or client limit options unchanged.
  */
-const UNDERSTOOD = { ...TOKEN_BUCKET, maxWaiting: true, perByte: true } as const;
+const ACCEPTED_OPTIONS = { ...TOKEN_BUCKET, maxWaiting: true, perByte: true } as const;
 
 /**
  * Allowed overdraft, as a fraction of `burst`, so that rounding cannot reject a retry made exactly after
@@ -45,7 +45,7 @@ const UNDERSTOOD = { ...TOKEN_BUCKET, maxWaiting: true, perByte: true } as const
  */
 const ROUNDING = 1e-9;
 /** The minimum retry delay. A shorter one could be lost to clock rounding and cause an endless retry loop. */
-const WAIT_LEAST_MS = 0.001;
+const WAIT_MIN_MS = 0.001;
 
 /**
  * Grants at most `burst` + rate × duration tokens in any interval, and starts full. Callers pass in the time from a
@@ -59,7 +59,11 @@ export class TokenBucket {
   #filledMs = -Infinity;
 
   constructor(options: TokenBucketOptions) {
-    checkOptions<TokenBucketOptions & { maxWaiting?: unknown; perByte?: unknown }>('TokenBucket', options, UNDERSTOOD);
+    checkOptions<TokenBucketOptions & { maxWaiting?: unknown; perByte?: unknown }>(
+      'TokenBucket',
+      options,
+      ACCEPTED_OPTIONS,
+    );
     this.ratePerSecond = checked('ratePerSecond', options.ratePerSecond, { above: 0 });
     this.burst = checked('burst', options.burst ?? Math.max(1, options.ratePerSecond), { above: 0 });
     this.#tokens = this.burst;
@@ -75,7 +79,9 @@ export class TokenBucket {
     return GRANTED;
   }
 
-  /** Takes tokens unconditionally. The balance may go negative, which delays later calls. A negative cost is a refund. */
+  /**
+   * Takes tokens unconditionally. The balance may go negative, which delays later calls. A negative cost is a refund.
+   */
   charge(cost: number): void {
     this.#tokens = Math.min(this.burst, this.#tokens - cost);
   }
@@ -95,6 +101,6 @@ export class TokenBucket {
 
   #untilHolds(cost: number, nowMs: number): number {
     const fillingMs = ((cost - this.#tokens) / this.ratePerSecond) * 1_000;
-    return this.#filledMs - nowMs + Math.max(fillingMs, WAIT_LEAST_MS);
+    return this.#filledMs - nowMs + Math.max(fillingMs, WAIT_MIN_MS);
   }
 }

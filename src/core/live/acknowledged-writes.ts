@@ -32,8 +32,8 @@ export class AcknowledgedWrites {
   #spacing: Micros = 0;
 
   /**
-   * Sets the round-trip time to the farthest peer. A peer's query arrives half of it after the read began, so the writes
-   * kept for a hot key are spaced to reach back that far.
+   * Sets the round-trip time to the farthest peer. A peer's query arrives half of it after the read began, so the
+   * writes kept for a hot key are spaced to reach back that far.
    */
   setRoundTrip(roundTripMs: number): void {
     this.#spacing = (roundTripMs * 1_000) / ACKNOWLEDGED_KEPT;
@@ -49,12 +49,12 @@ export class AcknowledgedWrites {
     const count = replacesNewest ? kept - 1 : kept;
     this.#slots[slot * 2] = mark;
     this.#slots[slot * 2 + 1] = count + 1;
-    const place = (count % ACKNOWLEDGED_KEPT) * SLOTS + slot;
-    this.#numbers[place * FIELDS + AT] = at;
-    this.#numbers[place * FIELDS + TIME] = version.time;
-    this.#numbers[place * FIELDS + SUB] = version.sub;
-    this.#numbers[place * FIELDS + INDEX] = version.index;
-    this.#incarnations[place] = version.incarnation;
+    const index = (count % ACKNOWLEDGED_KEPT) * SLOTS + slot;
+    this.#numbers[index * FIELDS + AT] = at;
+    this.#numbers[index * FIELDS + TIME] = version.time;
+    this.#numbers[index * FIELDS + SUB] = version.sub;
+    this.#numbers[index * FIELDS + INDEX] = version.index;
+    this.#incarnations[index] = version.incarnation;
   }
 
   /** Returns the key's recorded writes, unordered. */
@@ -62,9 +62,9 @@ export class AcknowledgedWrites {
     const slot = hashText(key) % SLOTS;
     const length = Math.min(this.#countAt(slot, hashText(key, 1)), ACKNOWLEDGED_KEPT);
     return Array.from({ length }, (_, i) => {
-      const place = i * SLOTS + slot;
-      const field = (name: number): number => this.#numbers[place * FIELDS + name]!;
-      const incarnation = this.#incarnations[place]!;
+      const index = i * SLOTS + slot;
+      const field = (name: number): number => this.#numbers[index * FIELDS + name]!;
+      const incarnation = this.#incarnations[index]!;
       return {
         version: { time: field(TIME), incarnation, sub: field(SUB) >>> 0, index: field(INDEX) | 0 },
         at: field(AT),

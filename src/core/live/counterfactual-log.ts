@@ -43,8 +43,8 @@ export class CounterfactualLog {
     if (delays === undefined) return () => undefined;
     // Without a known write, the read cannot be stale.
     if (lastWrite === undefined) return () => 0;
-    const homes = delays.map(({ node }) => node);
-    const chances = perLevel((level) => this.#delays.staleChance(level, lastWrite, homes, nowMs));
+    const replicas = delays.map(({ node }) => node);
+    const chances = perLevel((level) => this.#delays.staleChance(level, lastWrite, replicas, nowMs));
     return (level) => chances[level];
   }
 

@@ -10,7 +10,7 @@ import { newestOf, stalenessOf, type HeldVersion, type StalenessEvidence, type S
 interface CounterfactualReadOptions {
   /** The id of the coordinator, which is one of the key's replicas. */
   readonly self: string;
-  readonly homes: readonly string[];
+  readonly replicas: readonly string[];
   /** The time at which the replicas were queried. */
   readonly begunAt: Micros;
 }
@@ -23,7 +23,7 @@ export interface ActualAnswer {
 }
 
 /** The result of a hypothetical read. Undefined is used for a read that would have failed. */
-export interface WouldAnswer {
+export interface HypotheticalAnswer {
   readonly latencyMs: number;
   readonly stale: Staleness | undefined;
   /** True if replicas disagreed. `latencyMs` then includes a read repair round. */
@@ -31,8 +31,8 @@ export interface WouldAnswer {
 }
 
 export interface ReadObservation {
-  readonly levels: Readonly<Record<Level, WouldAnswer | undefined>>;
-  readonly replicas: readonly { readonly node: string; readonly answer: WouldAnswer | undefined }[];
+  readonly levels: Readonly<Record<Level, HypotheticalAnswer | undefined>>;
+  readonly replicas: readonly { readonly node: string; readonly answer: HypotheticalAnswer | undefined }[];
   readonly actual: { readonly level: Level; readonly isStale: boolean } | undefined;
   /** The last write acknowledged before the replicas were queried, if known. */
   readonly lastWrite: { readonly msAgo: number; readonly writer: string } | undefined;
@@ -79,11 +79,12 @@ export class CounterfactualRead {
    * @param actual - the reply sent to the client, unless it was an error
    */
   observe(actual?: ActualAnswer): ReadObservation {
-    const { homes, begunAt } = this.options;
-    const level = (asked: Level): WouldAnswer | undefined => this.#atLevel(requiredReplicas(asked, homes.length));
-    const replicas = homes.map((node) => {
+    const { replicas: replicaIds, begunAt } = this.options;
+    const level = (asked: Level): HypotheticalAnswer | undefined =>
+      this.#atLevel(requiredReplicas(asked, replicaIds.length));
+    const replicas = replicaIds.map((node) => {
       const arrival = this.#arrivals.find((one) => one.node === node);
-      return { node, answer: arrival === undefined ? undefined : this.#would([arrival]) };
+      return { node, answer: arrival === undefined ? undefined : this.#hypotheticalAnswer([arrival]) };
     });
     const before = this.#acknowledged.filter(({ at }) => at <= begunAt);
     const last = before.reduce<(typeof before)[number] | undefined>(
@@ -102,14 +103,14 @@ export class CounterfactualRead {
    * Returns the latency and staleness of a read that waits for `required` replicas: the local one and the fastest
    * others. Returns undefined if too few replied.
    */
-  #atLevel(required: number): WouldAnswer | undefined {
+  #atLevel(required: number): HypotheticalAnswer | undefined {
     const own = this.#arrivals.find(({ node }) => node === this.options.self);
     if (own === undefined) return undefined;
     const others = this.#arrivals.filter((arrival) => arrival !== own).slice(0, required - 1);
-    return others.length < required - 1 ? undefined : this.#would([own, ...others]);
+    return others.length < required - 1 ? undefined : this.#hypotheticalAnswer([own, ...others]);
   }
 
-  #would(heard: readonly Arrival[]): WouldAnswer {
+  #hypotheticalAnswer(heard: readonly Arrival[]): HypotheticalAnswer {
     const newest = newestOf(heard.map(({ held }) => held));
     const repairs = heard.some(({ held }) => isMintedBelow(held.accepted, newest.accepted));
     const slowestMs = Math.max(...heard.map(({ latencyMs }) => latencyMs));
@@ -126,7 +127,7 @@ export class CounterfactualRead {
 
   #known(begunAt: Micros): StalenessEvidence {
     return {
-      replicas: this.options.homes.length,
+      replicas: this.options.replicas.length,
       begunAt,
       acknowledged: this.#acknowledged,
       held: this.#arrivals.map(({ held }) => held),

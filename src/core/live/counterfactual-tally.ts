@@ -1,5 +1,5 @@
 /** Mergeable counters of the latency and staleness of sampled requests, per level and per replica. */
-import type { ReadObservation, WouldAnswer } from './counterfactual-read.js';
+import type { ReadObservation, HypotheticalAnswer } from './counterfactual-read.js';
 import { LatencyCounts } from './latency-counts.js';
 import { LEVELS, perLevel, type Level } from '../level.js';
 import type { Behind, CounterfactualReads, CounterfactualWrites, StalenessEstimate } from './live-sample.js';
@@ -47,7 +47,7 @@ export class ReadTally {
     return this.latency.count;
   }
 
-  add(answer: WouldAnswer | undefined, isComplete: boolean): void {
+  add(answer: HypotheticalAnswer | undefined, isComplete: boolean): void {
     this.asked += 1;
     if (answer === undefined) return;
     this.latency.record(answer.latencyMs);

@@ -12,10 +12,10 @@ import type { LiveLink, LivePolicy, LiveRepair, StalenessEstimate } from './live
 export interface NodeState {
   /** Whether the node serves requests: it is a voter, reaches a majority of the nodes and is not stopping. */
   readonly ready: boolean;
-  readonly standing: MemberStatus;
+  readonly memberStatus: MemberStatus;
   readonly members: MemberStats;
   readonly inFlightRequests: number;
-  readonly stand: Omit<LivePolicy, 'defaultLevel'>;
+  readonly policyState: Omit<LivePolicy, 'defaultLevel'>;
   readonly peers: readonly PeerStats[];
   readonly repair: RepairStats;
 }

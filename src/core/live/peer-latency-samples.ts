@@ -92,23 +92,30 @@ export class PeerLatencySamples {
   }
 
   /**
-   * Returns the probability that a read at `homes[0]` misses the write, or undefined without enough samples. Most reads
-   * start later than the slowest measured write arrived, so they cannot be stale and need no model.
+   * Returns the probability that a read at `replicas[0]` misses the write, or undefined without enough samples. Most
+   * reads start later than the slowest measured write arrived, so they cannot be stale and need no model.
    */
-  staleChance(level: Level, { writer, msAgo }: LastWrite, homes: readonly string[], nowMs: number): number | undefined {
-    const writes = this.#writes.get(writer)?.of(homes);
-    if (writes === undefined || this.#reads.of(homes) === undefined) return undefined;
+  staleChance(
+    level: Level,
+    { writer, msAgo }: LastWrite,
+    replicas: readonly string[],
+    nowMs: number,
+  ): number | undefined {
+    const writes = this.#writes.get(writer)?.of(replicas);
+    if (writes === undefined || this.#reads.of(replicas) === undefined) return undefined;
     if (writes.every((ring) => ring.every(({ there }) => there <= msAgo))) return 0;
-    return this.model(writer, homes, nowMs)?.chance(level, msAgo);
+    return this.model(writer, replicas, nowMs)?.chance(level, msAgo);
   }
 
-  /** Returns the staleness model for reads at `homes[0]` of writes by `writer`, or undefined without enough samples. */
-  model(writer: string, homes: readonly string[], nowMs: number): BoundedStaleness | undefined {
+  /**
+   * Returns the staleness model for reads at `replicas[0]` of writes by `writer`, or undefined without enough samples.
+   */
+  model(writer: string, replicas: readonly string[], nowMs: number): BoundedStaleness | undefined {
     // The order of the other replicas does not affect the model.
-    const name = [writer, homes[0], ...homes.slice(1).sort()].join(' ');
+    const name = [writer, replicas[0], ...replicas.slice(1).sort()].join(' ');
     const known = this.#models.get(name);
     if (known !== undefined && nowMs - known.madeAtMs < MODEL_LIFETIME_MS) return known.model;
-    const draws = this.#draws(writer, homes);
+    const draws = this.#draws(writer, replicas);
     if (draws === undefined) return undefined;
     if (this.#models.size >= MODELS_MAX) this.#models.clear();
     const model = new BoundedStaleness(draws);
@@ -116,9 +123,9 @@ export class PeerLatencySamples {
     return model;
   }
 
-  #draws(writer: string, homes: readonly string[]): Draw[] | undefined {
+  #draws(writer: string, replicas: readonly string[]): Draw[] | undefined {
     const written = this.#writes.get(writer);
-    const [writes, reads] = [written?.of(homes), this.#reads.of(homes)];
+    const [writes, reads] = [written?.of(replicas), this.#reads.of(replicas)];
     if (written === undefined || writes === undefined || reads === undefined) return undefined;
     const { unit } = this;
     return Array.from({ length: DRAWS }, () => ({

@@ -11,10 +11,10 @@ interface Loss {
 
 export function lossOf(members: Membership, lost: readonly string[]): Loss {
   const ring = new Ring({ ...members, move: null, lost: [] });
-  const left = (homes: readonly string[]): number => homes.filter((home) => !lost.includes(home)).length;
+  const left = (replicas: readonly string[]): number => replicas.filter((replica) => !lost.includes(replica)).length;
   return {
-    still: ring.shareWhere((homes) => left(homes) < majority(homes.length)),
-    gone: ring.shareWhere((homes) => left(homes) === 0),
+    still: ring.shareWhere((replicas) => left(replicas) < majority(replicas.length)),
+    gone: ring.shareWhere((replicas) => left(replicas) === 0),
   };
 }
 

@@ -22,7 +22,7 @@ interface StatusDetails {
   /** Nodes that have not answered yet. */
   readonly silent: readonly string[];
   /** The evidence that the node may have lost data. */
-  readonly doubt: string;
+  readonly lossEvidence: string;
   /**
    * The number of peers whose data this node has compared with its own. A comparison in progress counts as a fraction.
    */
@@ -32,13 +32,13 @@ interface StatusDetails {
   readonly remainingMs?: number | undefined;
 }
 
-export function memberStatusOf(phase: MemberPhase, obstacle: StatusDetails): MemberStatus {
-  const learnt = phase === 'voting' ? 1 : Math.min(1, obstacle.compared / Math.max(1, obstacle.peers));
-  return { phase, reason: reasonOf(phase, obstacle, learnt), learnt };
+export function memberStatusOf(phase: MemberPhase, details: StatusDetails): MemberStatus {
+  const learnt = phase === 'voting' ? 1 : Math.min(1, details.compared / Math.max(1, details.peers));
+  return { phase, reason: reasonOf(phase, details, learnt), learnt };
 }
 
 /** Explains why a node in this phase does not vote. Returns '' for a voter. */
-function reasonOf(phase: MemberPhase, { silent, doubt, remainingMs }: StatusDetails, learnt: number): string {
+function reasonOf(phase: MemberPhase, { silent, lossEvidence, remainingMs }: StatusDetails, learnt: number): string {
   const names = silent.join(', ');
   switch (phase) {
     case 'voting':
@@ -48,9 +48,9 @@ function reasonOf(phase: MemberPhase, { silent, doubt, remainingMs }: StatusDeta
     case 'catching up':
       return 'the node is catching up on missed writes';
     case 'in doubt':
-      return `the node may have lost data (${doubt}), and too few voters are available to recover from; unreachable: ${names || 'none'}`;
+      return `the node may have lost data (${lossEvidence}), and too few voters are available to recover from; unreachable: ${names || 'none'}`;
     case 'learning':
-      return `the node may have lost data (${doubt}) and is recovering from its peers: ${Math.floor(learnt * 100)} % compared${timeLeft(remainingMs)}`;
+      return `the node may have lost data (${lossEvidence}) and is recovering from its peers: ${Math.floor(learnt * 100)} % compared${timeLeft(remainingMs)}`;
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import { hasMajoritiesWithout } from './data-loss-estimate.js';
 import {
-  problemOnTheWay,
+  intermediateStepProblem,
   withNextPhase,
   withStepCancelled,
   withCopyRestarted,
@@ -61,41 +61,45 @@ export function lostIn({ logs }: MembershipConfig): readonly string[] {
  * any epoch that the lost nodes reached
  */
 export function withoutLost(
-  seats: MembershipConfig,
+  config: MembershipConfig,
   lost: readonly string[],
   kept: VoterId,
   jump: number,
 ): MembershipConfig {
-  const logs = { ...seats.logs, [kept.node]: kept.log, ...Object.fromEntries(lost.map((node) => [node, LOST_WAL_ID])) };
-  const layout = seats.layout && withStepCancelled(seats.layout);
-  return { epoch: seats.epoch + jump, learner: null, logs, layout };
+  const logs = {
+    ...config.logs,
+    [kept.node]: kept.log,
+    ...Object.fromEntries(lost.map((node) => [node, LOST_WAL_ID])),
+  };
+  const layout = config.layout && withStepCancelled(config.layout);
+  return { epoch: config.epoch + jump, learner: null, logs, layout };
 }
 
 /**
  * Marks a node as the learner: a non-voting member that is recovering its data. Returns undefined if another node is
  * recovering or this one stores no keys.
  */
-export function withLearner(seats: MembershipConfig, learner: VoterId): MembershipConfig | undefined {
+export function withLearner(config: MembershipConfig, learner: VoterId): MembershipConfig | undefined {
   // Ignore a duplicate or delayed request. A node that loses data again comes back with a new WAL id.
-  if (isLearning(seats, learner) || isRecoveredVoter(seats, learner)) return seats;
-  if (seats.learner !== null && seats.learner.node !== learner.node) return undefined;
-  if (seats.layout !== null && !keepsKeys(seats.layout, learner.node)) return undefined;
+  if (isLearning(config, learner) || isRecoveredVoter(config, learner)) return config;
+  if (config.learner !== null && config.learner.node !== learner.node) return undefined;
+  if (config.layout !== null && !storesKeys(config.layout, learner.node)) return undefined;
   // Data recovery takes priority: suspend the rebalance until the recovering node can vote again.
-  const layout = seats.layout && withStepCancelled(seats.layout);
-  return { ...seats, epoch: seats.epoch + 1, learner, layout };
+  const layout = config.layout && withStepCancelled(config.layout);
+  return { ...config, epoch: config.epoch + 1, learner, layout };
 }
 
 /** Whether the node stores keys now or will after the pending changes. */
-function keepsKeys({ nodes, move, goal }: Layout, node: string): boolean {
+function storesKeys({ nodes, move, goal }: Layout, node: string): boolean {
   return [nodes, move?.to.nodes, goal?.nodes].some((those) => those?.includes(node) === true);
 }
 
 /** Promotes the learner to voter. Returns undefined if this WAL belongs to neither the learner nor a voter. */
-export function withVoter(seats: MembershipConfig, { node, log }: VoterId): MembershipConfig | undefined {
-  if (isLearning(seats, { node, log }))
-    return { ...seats, epoch: seats.epoch + 1, learner: null, logs: { ...seats.logs, [node]: log } };
-  if (seats.logs[node] !== log) return undefined;
-  return hasStaleLearnerEntry(seats, { node, log }) ? { ...seats, epoch: seats.epoch + 1, learner: null } : seats;
+export function withVoter(config: MembershipConfig, { node, log }: VoterId): MembershipConfig | undefined {
+  if (isLearning(config, { node, log }))
+    return { ...config, epoch: config.epoch + 1, learner: null, logs: { ...config.logs, [node]: log } };
+  if (config.logs[node] !== log) return undefined;
+  return hasStaleLearnerEntry(config, { node, log }) ? { ...config, epoch: config.epoch + 1, learner: null } : config;
 }
 
 /**
@@ -122,31 +126,32 @@ export function isLearning({ learner }: MembershipConfig, { node, log }: VoterId
  * @param answers - whether a node is currently responsive
  */
 export function withMembers(
-  seats: MembershipConfig,
+  config: MembershipConfig,
   layout: Layout,
   change: LayoutChange,
   answers: (node: string) => boolean,
 ): MembershipConfig | string {
-  const [present, lost] = [seats.layout ?? layout, lostIn(seats)];
+  const [present, lost] = [config.layout ?? layout, lostIn(config)];
   const asked = withChange(present, change, lost);
   if (typeof asked === 'string') return asked;
-  const going = change.kind === 'remove' ? change.node : undefined;
+  const leaving = change.kind === 'remove' ? change.node : undefined;
   // If the node being removed is the learner (a node recovering its data), cancel its recovery, which would block the
   // rebalance. The node restarts recovery if it is alive and still stores keys.
-  const learner = seats.learner?.node === going ? null : seats.learner;
-  const next = going === undefined || learner !== null || answers(going) ? asked : withRemovalFirst(asked, going, lost);
-  if (next === present && learner === seats.learner) return seats;
-  return { ...seats, epoch: seats.epoch + 1, learner, layout: next };
+  const learner = config.learner?.node === leaving ? null : config.learner;
+  const next =
+    leaving === undefined || learner !== null || answers(leaving) ? asked : withRemovalFirst(asked, leaving, lost);
+  if (next === present && learner === config.learner) return config;
+  return { ...config, epoch: config.epoch + 1, learner, layout: next };
 }
 
 /** Starts the next rebalance phase. Returns undefined if none is pending or a learner is recovering. */
-export function withNextStep(seats: MembershipConfig): MembershipConfig | undefined {
-  const { layout, learner } = seats;
+export function withNextStep(config: MembershipConfig): MembershipConfig | undefined {
+  const { layout, learner } = config;
   if (layout === null || learner !== null || (layout.goal === null && layout.move === null)) return undefined;
-  const next = withNextPhase(layout, lostIn(seats));
+  const next = withNextPhase(layout, lostIn(config));
   // A new node may reuse the id of a lost node that was removed.
-  const logs = Object.entries(seats.logs).filter(([node, log]) => log !== LOST_WAL_ID || keepsKeys(next, node));
-  return { ...seats, epoch: seats.epoch + 1, logs: Object.fromEntries(logs), layout: next };
+  const logs = Object.entries(config.logs).filter(([node, log]) => log !== LOST_WAL_ID || storesKeys(next, node));
+  return { ...config, epoch: config.epoch + 1, logs: Object.fromEntries(logs), layout: next };
 }
 
 /**
@@ -154,25 +159,26 @@ export function withNextStep(seats: MembershipConfig): MembershipConfig | undefi
  * They count as lost until they have recovered. Returns undefined if they block no such removal, or if a key would be
  * without a majority now or in a later step.
  */
-export function withVotesRevoked(seats: MembershipConfig, down: readonly string[]): MembershipConfig | undefined {
-  const { layout, learner } = seats;
+export function withVotesRevoked(config: MembershipConfig, down: readonly string[]): MembershipConfig | undefined {
+  const { layout, learner } = config;
   if (layout?.goal == null) return undefined;
   const { goal, move } = layout;
-  const before = lostIn(seats);
+  const before = lostIn(config);
   const isAwaited = (node: string): boolean =>
     learner === null ? !before.includes(node) && move?.to.nodes.includes(node) === true : learner.node === node;
   if (down.every((node) => goal.nodes.includes(node)) || !down.some(isAwaited)) return undefined;
   const lost = [...before, ...down];
-  if (!hasMajoritiesWithout(layout, lost) || problemOnTheWay(layout, goal, lost) !== undefined) return undefined;
-  const logs = { ...seats.logs, ...Object.fromEntries(down.map((node) => [node, LOST_WAL_ID])) };
-  return { ...seats, epoch: seats.epoch + 1, learner: null, logs, layout: withStepCancelled(layout) };
+  if (!hasMajoritiesWithout(layout, lost) || intermediateStepProblem(layout, goal, lost) !== undefined)
+    return undefined;
+  const logs = { ...config.logs, ...Object.fromEntries(down.map((node) => [node, LOST_WAL_ID])) };
+  return { ...config, epoch: config.epoch + 1, learner: null, logs, layout: withStepCancelled(layout) };
 }
 
 /**
  * Returns a rebalance step to its copy phase, so that the replicas being replaced vote again. Returns undefined if they
  * still vote.
  */
-export function withVotesRestored(seats: MembershipConfig): MembershipConfig | undefined {
-  if (seats.layout?.move?.isSettling !== true) return undefined;
-  return { ...seats, epoch: seats.epoch + 1, layout: withCopyRestarted(seats.layout) };
+export function withVotesRestored(config: MembershipConfig): MembershipConfig | undefined {
+  if (config.layout?.move?.isSettling !== true) return undefined;
+  return { ...config, epoch: config.epoch + 1, layout: withCopyRestarted(config.layout) };
 }

@@ -44,7 +44,7 @@ export function withChange(layout: Layout, change: LayoutChange, lost: readonly 
   if (typeof goal === 'string') return goal;
   const addresses = change.kind === 'add' ? { ...layout.addresses, [change.node]: change.at } : layout.addresses;
   if (isSame(goal, wanted)) return isSame(addresses, layout.addresses) ? layout : { ...layout, addresses };
-  const problem = problemOnTheWay(layout, goal, lost);
+  const problem = intermediateStepProblem(layout, goal, lost);
   const present = isMovingTowards(layout, goal) ? layout : withStepCancelled(layout);
   return problem ?? withGoal({ ...present, addresses }, goal);
 }
@@ -74,7 +74,7 @@ export function withRemovalFirst(layout: Layout, node: string, lost: readonly st
   const next = move?.to ?? nextOf(layout, goal, lost);
   if (next?.nodes.includes(node) === false || nodes.length === 1) return layout;
   const to = firstPlacementStep(layout, { nodes: nodes.filter((one) => one !== node), replicas, zones }, lost);
-  const problem = problemOnTheWay(layout, to, lost) ?? problemOnTheWay(to, goal, lost);
+  const problem = intermediateStepProblem(layout, to, lost) ?? intermediateStepProblem(to, goal, lost);
   return problem === undefined ? withGoal({ ...layout, move: { to, isSettling: false } }, goal) : layout;
 }
 
@@ -126,28 +126,32 @@ function nextOf(from: Membership, goal: Membership, lost: readonly string[]): Me
 function nextMembers({ nodes, replicas, zones }: Membership, goal: Membership, lost: readonly string[]): Membership {
   const dead = nodes.find((node) => lost.includes(node) && !goal.nodes.includes(node));
   if (dead !== undefined) return { nodes: nodes.filter((node) => node !== dead), replicas, zones };
-  const coming = goal.nodes.find((node) => !nodes.includes(node));
-  if (coming !== undefined) {
-    const isWhole = nodes.length === replicas && goal.replicas > replicas;
+  const joining = goal.nodes.find((node) => !nodes.includes(node));
+  if (joining !== undefined) {
+    const isFullyReplicated = nodes.length === replicas && goal.replicas > replicas;
     return {
-      nodes: [...nodes, coming],
-      replicas: isWhole ? replicas + 1 : replicas,
+      nodes: [...nodes, joining],
+      replicas: isFullyReplicated ? replicas + 1 : replicas,
       zones: zones && { ...goal.zones, ...zones },
     };
   }
-  const going = nodes.find((node) => !goal.nodes.includes(node));
-  if (going !== undefined) return { nodes: nodes.filter((node) => node !== going), replicas, zones };
+  const leaving = nodes.find((node) => !goal.nodes.includes(node));
+  if (leaving !== undefined) return { nodes: nodes.filter((node) => node !== leaving), replicas, zones };
   if (replicas !== goal.replicas) return { nodes, replicas: replicas + Math.sign(goal.replicas - replicas), zones };
   return { nodes, replicas, zones: goal.zones };
 }
 
 /** Returns an error message if any step towards `goal` would leave a key without a majority of voters (rule 18b). */
-export function problemOnTheWay(layout: Membership, goal: Membership, lost: readonly string[]): string | undefined {
+export function intermediateStepProblem(
+  layout: Membership,
+  goal: Membership,
+  lost: readonly string[],
+): string | undefined {
   let from = layout;
   for (let to = nextOf(from, goal, lost); to !== undefined; to = nextOf(from, goal, lost)) {
     const { arcs, nodes } = new Ring({ ...from, lost, move: { to, isSettling: true } });
     const hasVoters = arcs.every(
-      ({ homes }) => homes.filter((home) => nodes.includes(home)).length >= majority(homes.length),
+      ({ replicas }) => replicas.filter((replica) => nodes.includes(replica)).length >= majority(replicas.length),
     );
     if (!hasVoters) return withoutMajority(from, to, lost);
     from = to;

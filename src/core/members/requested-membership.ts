@@ -63,8 +63,12 @@ function withNode({ nodes, replicas, zones }: Membership, node: string, zone: st
   const problem = newNodeZoneProblem(zones, node, zone);
   if (problem !== undefined) return problem;
   // In a fully replicated cluster, a new node also raises the replication factor, up to the default.
-  const isWhole = nodes.length === replicas && replicas < REPLICAS_DEFAULT;
-  return membershipOf([...nodes, node], isWhole ? replicas + 1 : replicas, zones && { ...zones, [node]: zone! });
+  const isFullyReplicated = nodes.length === replicas && replicas < REPLICAS_DEFAULT;
+  return membershipOf(
+    [...nodes, node],
+    isFullyReplicated ? replicas + 1 : replicas,
+    zones && { ...zones, [node]: zone! },
+  );
 }
 
 function withZones({ nodes, replicas }: Membership, zones: Zones): Membership | string {

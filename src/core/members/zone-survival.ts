@@ -21,8 +21,8 @@ export function zoneStatuses({ nodes, zones, placement }: Membership, available:
   const ranges = rangesOf(placement, nodes);
   return zoneNames(zones).map((zone) => {
     const survivors = available.filter((node) => zones[node] !== zone);
-    const lacksMajority = (homes: readonly string[]): boolean =>
-      homes.filter((node) => survivors.includes(node)).length < majority(homes.length);
+    const lacksMajority = (replicas: readonly string[]): boolean =>
+      replicas.filter((node) => survivors.includes(node)).length < majority(replicas.length);
     const keysWithoutMajority = shareOfHashes(ranges, lacksMajority);
     const survivesLoss = keysWithoutMajority === 0 && !lacksMajority(nodes);
     return { zone, nodes: nodesIn(zone, nodes, zones), survivesLoss, keysWithoutMajority };

@@ -62,7 +62,7 @@ export class PeerLiveness {
 
   /** Records that the link opened. The handshake counts as a reply. */
   linkUp(nowMs: number): void {
-    this.#noteSilence(nowMs);
+    this.#recordSilence(nowMs);
     this.#arrivals = new ArrivalTimes();
     this.#link = { kind: 'up', lastHeardMs: nowMs, lastBeatMs: undefined, goodSinceMs: nowMs };
   }
@@ -80,7 +80,7 @@ export class PeerLiveness {
   heard(nowMs: number): void {
     const link = this.#link;
     if (link.kind === 'down') return;
-    const goodSinceMs = this.#noteSilence(nowMs);
+    const goodSinceMs = this.#recordSilence(nowMs);
     this.#link = { ...link, lastHeardMs: Math.max(nowMs, link.lastHeardMs), goodSinceMs };
   }
 
@@ -125,7 +125,7 @@ export class PeerLiveness {
   }
 
   /** Counts the silence that just ended as a failure if it was too long. Returns the start of the healthy period. */
-  #noteSilence(nowMs: number): number {
+  #recordSilence(nowMs: number): number {
     const link = this.#link;
     if (link.kind === 'down') return nowMs;
     const silentMs = nowMs - link.lastHeardMs;
@@ -145,7 +145,7 @@ export class PeerLiveness {
 interface HeartbeatConditions {
   readonly peers: number;
   /** Every peer is reachable. */
-  readonly isAllWell: boolean;
+  readonly areAllPeersReachable: boolean;
   /** True if there was no other traffic since the last heartbeat. */
   readonly isQuiet: boolean;
 }
@@ -154,8 +154,8 @@ interface HeartbeatConditions {
  * Returns the delay until the next heartbeat. Links grow quadratically with cluster size, so larger clusters use a
  * longer period: with nine nodes, heartbeats would otherwise outnumber a busy client's frames.
  */
-export function heartbeatPeriodMs({ peers, isAllWell, isQuiet }: HeartbeatConditions): number {
-  if (!isAllWell) return HEARTBEAT_MS;
+export function heartbeatPeriodMs({ peers, areAllPeersReachable, isQuiet }: HeartbeatConditions): number {
+  if (!areAllPeersReachable) return HEARTBEAT_MS;
   return isQuiet ? HEARTBEAT_QUIET_MS : Math.min(HEARTBEAT_QUIET_MS, HEARTBEAT_MS * Math.max(1, peers / 2));
 }
 

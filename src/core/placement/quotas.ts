@@ -28,13 +28,13 @@ export function quotasOf({ nodes, zones, replicas: wanted }: ZonedNodes): Quotas
   // Give the nodes one slot each in turn, skipping full nodes and full zones.
   const order = sortedByZone(nodes, zones);
   const slots = new Map(order.map((node) => [node, 0]));
-  const zoneRoom = new Map(zoneNames(zones).map((zone) => [zone, perZone * SLOTS]));
+  const zoneCapacity = new Map(zoneNames(zones).map((zone) => [zone, perZone * SLOTS]));
   for (let turn = 0, left = replicas * SLOTS; left > 0; turn += 1) {
     const node = order[turn % order.length]!;
-    const [held, room] = [slots.get(node)!, zoneRoom.get(zones[node]!)!];
+    const [held, room] = [slots.get(node)!, zoneCapacity.get(zones[node]!)!];
     if (held === SLOTS || room === 0) continue;
     slots.set(node, held + 1);
-    zoneRoom.set(zones[node]!, room - 1);
+    zoneCapacity.set(zones[node]!, room - 1);
     left -= 1;
   }
   return { zones, replicas, perZone, slots };

@@ -70,7 +70,7 @@ export function applyOperations(base: State, operations: readonly Operation[], c
   let changed = false;
   for (let index = 0; index < operations.length; index += 1) {
     const op = operations[index]!;
-    const known = recall(draft, op) ?? overtaken(draft, op, context.now);
+    const known = recordedOutcome(draft, op) ?? supersededOutcome(draft, op, context.now);
     changed ||= known === undefined;
     // A last-writer-wins write takes its version from its operation id, so the version is the same if it is retried
     // through consensus.
@@ -111,7 +111,7 @@ export function lwwState(op: Operation): State {
   });
 }
 
-function recall(draft: Draft, op: Operation): Outcome | undefined {
+function recordedOutcome(draft: Draft, op: Operation): Outcome | undefined {
   const entry = draft.window.find(op.id);
   if (entry !== undefined) {
     if (entry.fingerprint !== op.fingerprint && !isLookUp(op.mutation)) return { kind: 'op-mismatch' };
@@ -128,7 +128,7 @@ function recall(draft: Draft, op: Operation): Outcome | undefined {
  * duplicate cannot undo newer writes. Deduplication alone may miss such a duplicate. A timestamp after `now` comes from
  * a fast clock, so it counts as later only if the same process created both operations.
  */
-function overtaken({ window }: Draft, { form, id }: Operation, now: Micros): Outcome | undefined {
+function supersededOutcome({ window }: Draft, { form, id }: Operation, now: Micros): Outcome | undefined {
   if (form !== 'latency') return undefined;
   const isLater = ({ applied, opTime, opIncarnation }: WindowEntry): boolean =>
     applied && opTime > id.time && (opTime <= now || opIncarnation === id.incarnation);

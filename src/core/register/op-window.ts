@@ -180,13 +180,13 @@ class Table {
 
   /** Whether all rows keep their index, so that entries need no renumbering. */
   get isInPlace(): boolean {
-    for (let place = 0; place < this.count; place += 1) if (this.kept[place] !== place) return false;
+    for (let index = 0; index < this.count; index += 1) if (this.kept[index] !== index) return false;
     return true;
   }
 
   /** Retains the row at index `old` and returns its new index. */
   keep(old: number): number {
-    for (let place = 0; place < this.count; place += 1) if (this.kept[place] === old) return place;
+    for (let index = 0; index < this.count; index += 1) if (this.kept[index] === old) return index;
     this.kept[this.count] = old;
     return this.count++;
   }
@@ -202,35 +202,35 @@ function windowOf(old: Uint8Array, count: number, entry: WindowEntry): Uint8Arra
     processes.keep(old[staying[i]! + PROCESS_AT]!);
     origins.keep(old[staying[i]! + ORIGIN_AT]!);
   }
-  const process = placeOfProcess(old, entry.opIncarnation);
-  const origin = placeOfOrigin(old, entry.version);
+  const process = indexOfProcess(old, entry.opIncarnation);
+  const origin = indexOfOrigin(old, entry.version);
   const processCount = Math.max(processes.count, process + 1);
   const originCount = Math.max(origins.count, origin + 1);
   const first = processAt(processCount) + originCount * ORIGIN_BYTES;
   const bytes = allocateBytes(first + (count + 1) * ENTRY_BYTES);
   bytes[0] = processCount;
   bytes[1] = originCount;
-  for (let place = 0; place < processes.count; place += 1)
-    if (place !== process) copy(old, processAt(processes.kept[place]!), bytes, processAt(place), INCARNATION_BYTES);
-  for (let place = 0; place < origins.count; place += 1)
-    if (place !== origin) copy(old, originAt(old, origins.kept[place]!), bytes, originAt(bytes, place), ORIGIN_BYTES);
+  for (let index = 0; index < processes.count; index += 1)
+    if (index !== process) copy(old, processAt(processes.kept[index]!), bytes, processAt(index), INCARNATION_BYTES);
+  for (let index = 0; index < origins.count; index += 1)
+    if (index !== origin) copy(old, originAt(old, origins.kept[index]!), bytes, originAt(bytes, index), ORIGIN_BYTES);
   copyEntries(old, count, bytes, first);
   writeEntry(bytes, entry, process, origin);
   return bytes;
 }
 
-function placeOfProcess(old: Uint8Array, incarnation: string): number {
+function indexOfProcess(old: Uint8Array, incarnation: string): number {
   const packed = packedIncarnation(incarnation);
-  let place = 0;
-  while (place < processes.count && !isIncarnationAt(old, processAt(processes.kept[place]!), packed)) place += 1;
-  return place;
+  let index = 0;
+  while (index < processes.count && !isIncarnationAt(old, processAt(processes.kept[index]!), packed)) index += 1;
+  return index;
 }
 
-function placeOfOrigin(old: Uint8Array, { time, incarnation }: Version): number {
-  for (let place = 0; place < origins.count; place += 1) {
-    const at = originAt(old, origins.kept[place]!);
+function indexOfOrigin(old: Uint8Array, { time, incarnation }: Version): number {
+  for (let index = 0; index < origins.count; index += 1) {
+    const at = originAt(old, origins.kept[index]!);
     if (readUint64(old, at) === time && isIncarnationAt(old, at + TIME_BYTES, packedIncarnation(incarnation)))
-      return place;
+      return index;
   }
   return origins.count;
 }
@@ -312,12 +312,12 @@ function isWindow(bytes: Uint8Array): boolean {
   return true;
 }
 
-function processAt(place: number): number {
-  return HEAD_BYTES + place * INCARNATION_BYTES;
+function processAt(index: number): number {
+  return HEAD_BYTES + index * INCARNATION_BYTES;
 }
 
-function originAt(bytes: Uint8Array, place: number): number {
-  return processAt(bytes[0]!) + place * ORIGIN_BYTES;
+function originAt(bytes: Uint8Array, index: number): number {
+  return processAt(bytes[0]!) + index * ORIGIN_BYTES;
 }
 
 function firstEntry(bytes: Uint8Array): number {

@@ -19,7 +19,7 @@ import type { State } from './state.js';
 import type { Version } from './version.js';
 
 /** The inputs that replicas need to compute the same state as the coordinator. Sent once per batch of writes. */
-export interface FollowContext {
+export interface OwnerWriteContext {
   /** The coordinator's current time, used to expire values and deduplication entries. */
   readonly now: Micros;
   /** The maximum number of operations remembered per key to deduplicate retries (rule 13). */
@@ -32,14 +32,14 @@ export interface FollowContext {
  * Asks a replica to apply the operation to the state accepted under `parent`, and accept the result under the next
  * ballot.
  */
-export interface FollowMessage {
-  readonly kind: 'follow';
+export interface OwnerWriteMessage {
+  readonly kind: 'ownerWrite';
   readonly key: string;
   readonly parent: Ballot;
   readonly operation: Operation;
 }
 
-export interface Followed {
+export interface AppliedOwnerWrite {
   readonly record: ReplicaRecord & { readonly state: State };
   readonly outcome: Decided;
 }
@@ -75,7 +75,11 @@ export function ownerBallot(
  * Applies an owner's operation to the record (rules 5 and 6b). Returns undefined if the next ballot cannot be accepted,
  * or if the operation is a duplicate or too old; the caller must then handle it separately.
  */
-export function follow(record: ReplicaRecord, operation: Operation, context: FollowContext): Followed | undefined {
+export function applyOwnerWrite(
+  record: ReplicaRecord,
+  operation: Operation,
+  context: OwnerWriteContext,
+): AppliedOwnerWrite | undefined {
   const { state: base } = record;
   const ballot = nextBallot(record);
   if (base === null || base.blind || ballot === undefined) return undefined;

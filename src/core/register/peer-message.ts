@@ -1,7 +1,7 @@
 /** The per-key requests and replies that replicas exchange. */
 import type { Ballot, Micros } from './ballot.js';
 import type { Operation } from './operation.js';
-import type { Alarm, ClockSkew, Nack, Precedent } from './register.js';
+import type { Alarm, ClockSkew, Nack, SkewEvidence } from './register.js';
 import type { State } from './state.js';
 
 export type PeerMessage = PrepareMessage | AcceptMessage | ReadMessage;
@@ -10,7 +10,7 @@ export interface PrepareMessage {
   readonly kind: 'prepare';
   readonly key: string;
   readonly ballot: Ballot;
-  readonly precedent?: Precedent | undefined;
+  readonly skewEvidence?: SkewEvidence | undefined;
 }
 
 export interface AcceptMessage {
@@ -18,7 +18,7 @@ export interface AcceptMessage {
   readonly key: string;
   readonly ballot: Ballot;
   readonly state: State;
-  readonly precedent?: Precedent | undefined;
+  readonly skewEvidence?: SkewEvidence | undefined;
   /** The ballot of the state that the coordinator based this write on. Used only to detect conflicts. */
   readonly base?: Ballot | undefined;
 }

@@ -20,7 +20,7 @@ export interface ProposerOptions {
   /** A state supplied by repair, which is adopted if it is newer than those of the replicas. */
   readonly seed?: Seed | undefined;
   /** The replica being repaired. The prepare round waits for its promise (rule 16). */
-  readonly mustHear?: string | undefined;
+  readonly requiredReplica?: string | undefined;
   /** The number of promises required. Defaults to a majority; a policy change requires all (rule 19). */
   readonly promises?: number | undefined;
 }

@@ -219,10 +219,13 @@ export class Proposer {
 
   #afterPromise(now: Micros): Step | undefined {
     const promises = this.#promises.filter((promise) => promise !== undefined);
-    const { replicas, mustHear, seed } = this.#options;
+    const { replicas, requiredReplica, seed } = this.#options;
     const needed = this.#options.promises ?? majority(replicas.length);
     const required =
-      this.#newer | (mustHear !== undefined && replicas.includes(mustHear) ? 2 ** replicas.indexOf(mustHear) : 0);
+      this.#newer |
+      (requiredReplica !== undefined && replicas.includes(requiredReplica)
+        ? 2 ** replicas.indexOf(requiredReplica)
+        : 0);
     const missing = required & ~this.#promisedMask;
     if (promises.length < needed || missing !== 0) {
       const isLost = replicas.length - countBits(this.#refused) < needed || (this.#refused & missing) !== 0;
@@ -329,7 +332,7 @@ export class Proposer {
 
   #retry(absent: number): Step {
     this.#attemptFailed(absent);
-    if (this.#accepted !== 0 || this.#promises.length > 0) this.#seen.goAbove(this.#ballot);
+    if (this.#accepted !== 0 || this.#promises.length > 0) this.#seen.raiseTo(this.#ballot);
     this.#phase = 'idle';
     this.#attempt += 1;
     return { do: 'retry' };

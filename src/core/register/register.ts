@@ -44,7 +44,7 @@ export const STEP_ABOVE: Micros = 1_000;
  * this, a key once written with a fast clock would be unwritable whenever the majority needs a replica that missed that
  * write (scenario D26).
  */
-export interface Precedent {
+export interface SkewEvidence {
   /** A ballot that another replica has promised or accepted. */
   readonly above: Ballot;
   /**
@@ -105,10 +105,10 @@ export function prepare(
   before: ReplicaRecord,
   ballot: Ballot,
   context: ReplicaContext,
-  precedent?: Precedent,
+  skewEvidence?: SkewEvidence,
 ): Changed | Nack | ClockSkew | Alarm {
   const record = atFloor(before, context.floor);
-  const refusal = refuseBallot(record, ballot, context, precedent);
+  const refusal = refuseBallot(record, ballot, context, skewEvidence);
   if (refusal !== null) return refusal;
   if (compareBallots(ballot, highest(record)) <= 0) return nack(record);
   return { kind: 'changed', record: { ...record, promised: ballot } };
@@ -120,7 +120,7 @@ export function accept(
   ballot: Ballot,
   state: State,
   context: ReplicaContext,
-  precedent?: Precedent,
+  skewEvidence?: SkewEvidence,
 ): Changed | Unchanged | Nack | ClockSkew | Alarm {
   const record = atFloor(before, context.floor);
   if (record.state !== null && sameBallot(ballot, record.accepted)) {
@@ -128,7 +128,7 @@ export function accept(
       ? { kind: 'unchanged' }
       : { kind: 'alarm', reason: 'protocol violation: two different states of one key have the same ballot' };
   }
-  const refusal = refuseBallot(record, ballot, context, precedent);
+  const refusal = refuseBallot(record, ballot, context, skewEvidence);
   if (refusal !== null) return refusal;
   if (
     compareBallots(ballot, record.promised) < 0 ||
@@ -150,7 +150,7 @@ export function highest(record: ReplicaRecord): Ballot {
  * Returns the evidence that replicas need to allow a ballot ahead of their clocks: the existing ballot `above`. Returns
  * undefined if `above` is not in the future.
  */
-export function precedentOf(above: Ballot, clock: Micros): Precedent | undefined {
+export function skewEvidenceOf(above: Ballot, clock: Micros): SkewEvidence | undefined {
   return above.time > clock ? { above, clock } : undefined;
 }
 
@@ -162,21 +162,23 @@ function refuseBallot(
   record: ReplicaRecord,
   ballot: Ballot,
   context: ReplicaContext,
-  precedent: Precedent | undefined,
+  skewEvidence: SkewEvidence | undefined,
 ): ClockSkew | Alarm | null {
   if (!isWellFormed(ballot)) return { kind: 'alarm', reason: 'malformed ballot' };
   if (ballot.time <= highest(record).time + STEP_ABOVE) return null;
   const clock = context.now;
   const latest = clock + context.clockBound;
-  return ballot.time <= latest || isPreceded(ballot, precedent, latest) ? null : { kind: 'skew', clock };
+  return ballot.time <= latest || isJustifiedByEvidence(ballot, skewEvidence, latest) ? null : { kind: 'skew', clock };
 }
 
 /**
  * Whether a future ballot is allowed because it only just exceeds one that another replica holds. `latest` is the local
  * time plus the maximum skew.
  */
-function isPreceded(ballot: Ballot, precedent: Precedent | undefined, latest: Micros): boolean {
-  return precedent !== undefined && precedent.clock <= latest && ballot.time <= precedent.above.time + STEP_ABOVE;
+function isJustifiedByEvidence(ballot: Ballot, skewEvidence: SkewEvidence | undefined, latest: Micros): boolean {
+  return (
+    skewEvidence !== undefined && skewEvidence.clock <= latest && ballot.time <= skewEvidence.above.time + STEP_ABOVE
+  );
 }
 
 function isBelowFloor(record: ReplicaRecord, ballot: Ballot, floor: Ballot): boolean {

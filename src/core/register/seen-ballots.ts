@@ -45,7 +45,7 @@ export class SeenBallots {
   see(ballot: Ballot, now: Micros, replica = 0): void {
     this.#highest = maxBallot(this.#highest, ballot);
     if (ballot.time > now + this.bound) this.#beyond |= replica;
-    else this.goAbove(ballot);
+    else this.raiseTo(ballot);
   }
 
   refusedByClock(replica: number, skew: Skew): void {
@@ -53,14 +53,14 @@ export class SeenBallots {
     this.#skew = skew;
   }
 
-  goAbove(ballot: Ballot): void {
+  raiseTo(ballot: Ballot): void {
     this.#above = maxBallot(this.#above, ballot);
   }
 
   /** Records a failed attempt. `isTooMany` returns whether losing the given replicas prevents success. */
   attemptFailed(isTooMany: (replicas: number) => boolean): void {
     const isBlocked = isTooMany(this.#beyond | this.#skewed);
-    if (this.#beyond !== 0 && isBlocked) this.goAbove(this.#highest);
+    if (this.#beyond !== 0 && isBlocked) this.raiseTo(this.#highest);
     if (this.#beyond !== 0 || !isBlocked) this.#skew = undefined;
   }
 }

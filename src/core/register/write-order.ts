@@ -7,7 +7,7 @@ import type { Seed } from './adopt-state.js';
 import type { Ballot, Micros } from './ballot.js';
 import { applyOperations, writesValue } from './mutation.js';
 import { isLookUp, type Operation } from './operation.js';
-import type { FollowContext } from './owner-path.js';
+import type { OwnerWriteContext } from './owner-path.js';
 import { highest, STEP_ABOVE, type ReplicaRecord } from './register.js';
 import { State } from './state.js';
 
@@ -20,7 +20,11 @@ export function isRecentBallot(ballot: Ballot, { id }: Operation, now: Micros): 
 }
 
 /** Whether any of the operations would write a value if the local record were up to date. */
-export function expectsWrite(record: ReplicaRecord, operations: readonly Operation[], context: FollowContext): boolean {
+export function expectsWrite(
+  record: ReplicaRecord,
+  operations: readonly Operation[],
+  context: OwnerWriteContext,
+): boolean {
   const base = record.state ?? State.absent(record.maxOpTime);
   const { outcomes } = applyOperations(base, operations, { ...context, ballot: record.accepted, owner: null });
   return outcomes.some(writesValue);

@@ -28,7 +28,7 @@ export interface Conflict {
   readonly seenAt: Micros;
 }
 
-interface Sighting {
+interface ObservedConflict {
   readonly key: string;
   readonly loser: Held;
   readonly winner: Held;
@@ -37,7 +37,7 @@ interface Sighting {
   readonly now: Micros;
 }
 
-export function conflictOf({ key, loser, winner, certain, node, now }: Sighting): Conflict {
+export function conflictOf({ key, loser, winner, certain, node, now }: ObservedConflict): Conflict {
   return { key, discarded: sideOf(loser), winner: sideOf(winner), certain, heldBy: [node], seenAt: now };
 }
 
@@ -49,11 +49,11 @@ export function conflictName(key: string, discarded: Version): string {
 /** Merges two reports of one conflict, keeping the earlier time, all holders and the more certain verdict. */
 export function mergeConflicts(a: Conflict, b: Conflict): Conflict {
   const [first, second] = a.seenAt <= b.seenAt ? [a, b] : [b, a];
-  const surer = second.certain && !first.certain ? second : first;
+  const moreCertain = second.certain && !first.certain ? second : first;
   return {
     ...first,
-    winner: surer.winner,
-    certain: surer.certain,
+    winner: moreCertain.winner,
+    certain: moreCertain.certain,
     heldBy: [...new Set([...first.heldBy, ...second.heldBy])].sort(),
   };
 }

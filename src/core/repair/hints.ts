@@ -61,13 +61,13 @@ export class HintIndex {
 
   /** Adds a new hint, or one loaded from disk at startup. */
   add(target: string, hint: Hint): Addition {
-    const book = this.#targetOf(target);
-    const before = book.hints.get(hint.key);
+    const targetHints = this.#targetOf(target);
+    const before = targetHints.hints.get(hint.key);
     if (before !== undefined && compareBallots(hint.ballot, before.ballot) <= 0) return 'known';
-    this.#drop(book, before);
-    if (book.bytes + costOf(hint) > HINT_BYTES_MAX) return 'overflow';
-    book.hints.set(hint.key, hint);
-    book.bytes += costOf(hint);
+    this.#drop(targetHints, before);
+    if (targetHints.bytes + costOf(hint) > HINT_BYTES_MAX) return 'overflow';
+    targetHints.hints.set(hint.key, hint);
+    targetHints.bytes += costOf(hint);
     this.#oldestMs = Math.min(this.#oldestMs, hint.storedAtMs);
     return 'store';
   }
@@ -75,15 +75,15 @@ export class HintIndex {
   /** Returns the oldest hints that the rate limit allows, and marks them as in flight. `nowMs` is monotonic. */
   next(target: string, nowMs: number, bytesMax = Infinity): Batch {
     let bytes = 0;
-    const book = this.#targetOf(target);
+    const targetHints = this.#targetOf(target);
     const hints: Hint[] = [];
-    for (const hint of book.hints.values()) {
-      if (book.sending.has(hint.key)) continue;
-      const waitMs = Math.ceil(book.allowance.waitMs(1, nowMs));
+    for (const hint of targetHints.hints.values()) {
+      if (targetHints.sending.has(hint.key)) continue;
+      const waitMs = Math.ceil(targetHints.allowance.waitMs(1, nowMs));
       if (waitMs > 0 || bytes >= bytesMax) return { hints, waitMs };
       bytes += costOf(hint);
-      book.allowance.charge(costOf(hint));
-      book.sending.set(hint.key, hint.ballot);
+      targetHints.allowance.charge(costOf(hint));
+      targetHints.sending.set(hint.key, hint.ballot);
       hints.push(hint);
     }
     return { hints, waitMs: null };
@@ -91,13 +91,13 @@ export class HintIndex {
 
   /** Records a delivery result. Returns true if the caller should delete the hint from disk. */
   ended(target: string, key: string, ballot: Ballot, delivery: Delivery): boolean {
-    const book = this.#targetOf(target);
-    const sent = book.sending.get(key);
-    if (sent !== undefined && sameBallot(sent, ballot)) book.sending.delete(key);
-    const hint = book.hints.get(key);
+    const targetHints = this.#targetOf(target);
+    const sent = targetHints.sending.get(key);
+    if (sent !== undefined && sameBallot(sent, ballot)) targetHints.sending.delete(key);
+    const hint = targetHints.hints.get(key);
     // A newer hint may have replaced this one while it was in flight.
     if (delivery === 'failed' || hint === undefined || !sameBallot(hint.ballot, ballot)) return false;
-    this.#drop(book, hint);
+    this.#drop(targetHints, hint);
     return true;
   }
 
@@ -106,13 +106,13 @@ export class HintIndex {
     const expired: { target: string; hint: Hint }[] = [];
     if (this.#oldestMs + HINT_LIFETIME_MS > nowMs) return expired;
     this.#oldestMs = Infinity;
-    for (const [target, book] of this.#targets) {
-      for (const hint of book.hints.values()) {
+    for (const [target, targetHints] of this.#targets) {
+      for (const hint of targetHints.hints.values()) {
         if (hint.storedAtMs + HINT_LIFETIME_MS > nowMs) {
           this.#oldestMs = Math.min(this.#oldestMs, hint.storedAtMs);
           continue;
         }
-        this.#drop(book, hint);
+        this.#drop(targetHints, hint);
         expired.push({ target, hint });
       }
     }
@@ -128,7 +128,7 @@ export class HintIndex {
 
   targets(): string[] {
     return Array.from(this.#targets)
-      .filter(([, book]) => book.hints.size > 0)
+      .filter(([, targetHints]) => targetHints.hints.size > 0)
       .map(([target]) => target);
   }
 
@@ -137,20 +137,20 @@ export class HintIndex {
     return { hints: hints.size, bytes };
   }
 
-  #drop(book: Target, hint: Hint | undefined): void {
+  #drop(targetHints: Target, hint: Hint | undefined): void {
     if (hint === undefined) return;
-    book.hints.delete(hint.key);
-    book.bytes -= costOf(hint);
+    targetHints.hints.delete(hint.key);
+    targetHints.bytes -= costOf(hint);
   }
 
   #targetOf(target: string): Target {
-    let book = this.#targets.get(target);
-    if (book === undefined) {
+    let targetHints = this.#targets.get(target);
+    if (targetHints === undefined) {
       const allowance = new TokenBucket({ ratePerSecond: HINT_BYTES_PER_SECOND, burst: HINT_BYTES_PER_SECOND / 4 });
-      book = { hints: new Map(), sending: new Map(), allowance, bytes: 0 };
-      this.#targets.set(target, book);
+      targetHints = { hints: new Map(), sending: new Map(), allowance, bytes: 0 };
+      this.#targets.set(target, targetHints);
     }
-    return book;
+    return targetHints;
   }
 }
 

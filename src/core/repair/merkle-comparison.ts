@@ -59,10 +59,12 @@ export class MerkleComparison {
   #listing = 0;
   #leavesDone = 0;
 
-  /** @param isMeant - selects the hash ring ranges (arcs) to compare; both replicas must have Merkle trees for them */
-  constructor(forest: MerkleForest, isMeant: (arc: Arc) => boolean, options: MerkleComparisonOptions = {}) {
+  /**
+   * @param isSelected - selects the hash ring ranges (arcs) to compare; both replicas must have Merkle trees for them
+   */
+  constructor(forest: MerkleForest, isSelected: (arc: Arc) => boolean, options: MerkleComparisonOptions = {}) {
     this.#forest = forest;
-    this.#groups = forest.groupsOf(isMeant);
+    this.#groups = forest.groupsOf(isSelected);
     this.#nodesPerAsk = options.nodesPerAsk ?? 64;
     this.#leavesPerList = options.leavesPerList ?? 64;
     this.#leavesPerListMax = options.leavesPerListMax ?? this.#leavesPerList;
@@ -164,7 +166,7 @@ export function compareLeaf(
   const push: KeyBallot[] = [];
   const pull: KeyBallot[] = [];
   const other = new Map(theirs.map(({ key, accepted }) => [key, accepted]));
-  const note = (key: string, mine: Ballot, their: Ballot): void => {
+  const record = (key: string, mine: Ballot, their: Ballot): void => {
     const order = compareBallots(mine, their);
     if (order === 0) return;
     const mineIsOld = !isNone(mine) && mine.time < youngFrom;
@@ -173,9 +175,9 @@ export function compareLeaf(
     else pull.push({ key, accepted: their });
   };
   for (const { key, accepted } of ours) {
-    note(key, accepted, other.get(key) ?? NO_BALLOT);
+    record(key, accepted, other.get(key) ?? NO_BALLOT);
     other.delete(key);
   }
-  for (const [key, accepted] of other) note(key, NO_BALLOT, accepted);
+  for (const [key, accepted] of other) record(key, NO_BALLOT, accepted);
   return { push, pull };
 }

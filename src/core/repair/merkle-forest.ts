@@ -2,8 +2,8 @@
  * A node's Merkle trees for anti-entropy: one per replica set that it belongs to, joins or leaves, so that two nodes
  * compare only the keys that they share.
  *
- * The trees are in memory. Unless they can be restored (record-summary.ts), they are built by a scan that runs alongside writes. Each key is added once, by
- * the scan or by a write, whichever comes first.
+ * The trees are in memory. Unless they can be restored (record-summary.ts), they are built by a scan that runs
+ * alongside writes. Each key is added once, by the scan or by a write, whichever comes first.
  */
 import { NO_BALLOT, type Ballot } from '../register/ballot.js';
 import { groupAfter, keeps, type Arc } from '../ring.js';
@@ -98,9 +98,9 @@ export class MerkleForest {
   }
 
   /** Returns the sorted names of the replica sets whose hash ring range matches the predicate. */
-  groupsOf(isMeant: (arc: Arc) => boolean): string[] {
+  groupsOf(isSelected: (arc: Arc) => boolean): string[] {
     return Array.from(this.#trees)
-      .filter(([, { arc }]) => isMeant(arc))
+      .filter(([, { arc }]) => isSelected(arc))
       .map(([group]) => group)
       .sort();
   }

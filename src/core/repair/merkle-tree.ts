@@ -18,7 +18,7 @@ export const LEAVES = FAN_OUT ** DEPTH;
  * These hash seeds differ from the hash ring's, so that keys that are adjacent on the ring spread over all Merkle
  * leaves.
  */
-const PLACE_SEED = 0x6d65726b;
+const LEAF_SEED = 0x6d65726b;
 const SECOND_SEED = 0x6c652d32;
 
 const LEAF_SHIFT = 16;
@@ -138,7 +138,7 @@ export function areNodes(level: number, nodes: readonly number[]): boolean {
 
 /** Returns a 32-bit hash of the key, whose upper 16 bits select its leaf. */
 export function leafHashOf(key: string): number {
-  return hashText(key, PLACE_SEED);
+  return hashText(key, LEAF_SEED);
 }
 
 export function leafAt(place: number): number {

@@ -60,13 +60,13 @@ export type RepairRequest =
   /** Reconcile all divergent keys for this policy epoch. The sender polls until the work is done (rule 19). */
   | { readonly kind: 'barrier'; readonly epoch: number }
   /** Send the sender's policy status and request the receiver's. */
-  | { readonly kind: 'policy'; readonly stand: PolicyState }
+  | { readonly kind: 'policy'; readonly policyState: PolicyState }
   /** Request the recent writes to this key that the receiver acknowledged as coordinator. */
   | { readonly kind: 'acknowledged'; readonly key: string }
   /** Exchange membership configurations, and ask whether the sender's WAL shows signs of data loss (rule 2). */
-  | { readonly kind: 'seats'; readonly seats: MembershipConfig; readonly votes: boolean }
-  /** Make this node a learner or, if `hasLearnt`, promote it to voter (rule 18). */
-  | { readonly kind: 'exchange'; readonly seat: VoterId; readonly hasLearnt: boolean }
+  | { readonly kind: 'membership'; readonly config: MembershipConfig; readonly votes: boolean }
+  /** Make this node a learner or, if `hasSynced`, promote it to voter (rule 18). */
+  | { readonly kind: 'exchange'; readonly voterId: VoterId; readonly hasSynced: boolean }
   /** Request the receiver's rebalance progress in this membership epoch (rules 18c to 18e). */
   | { readonly kind: 'moved'; readonly epoch: number }
   /**
@@ -83,7 +83,7 @@ export type BackgroundMessage = RepairRequest | RangeMessage;
 /** The requests that concern membership and recovery, or whose replies depend on the membership epoch. */
 export type MemberRequest = Extract<
   RepairRequest,
-  { readonly kind: 'seats' | 'exchange' | 'moved' | 'ahead' | 'record' | 'inspect' }
+  { readonly kind: 'membership' | 'exchange' | 'moved' | 'ahead' | 'record' | 'inspect' }
 >;
 
 export type RepairReply =
@@ -92,7 +92,7 @@ export type RepairReply =
   | { readonly kind: 'collected'; readonly removed: boolean }
   | { readonly kind: 'hinted'; readonly kept: boolean }
   | { readonly kind: 'settled'; readonly settled: boolean }
-  | { readonly kind: 'policy'; readonly stand: PolicyState }
+  | { readonly kind: 'policy'; readonly policyState: PolicyState }
   | { readonly kind: 'barrier'; readonly done: boolean; readonly permille: number; readonly keys: number }
   | { readonly kind: 'digests'; readonly digests: Uint32Array }
   | { readonly kind: 'keys'; readonly keys: readonly KeyBallot[] }
@@ -115,8 +115,13 @@ export type RepairReply =
       readonly writes: readonly AcknowledgedWrite[];
       readonly timed: TimedWrite | null;
     }
-  /** `doubt` describes evidence that the requester lost data; it is empty if there is none. */
-  | { readonly kind: 'seats'; readonly seats: MembershipConfig; readonly votes: boolean; readonly doubt: string }
+  /** `lossEvidence` describes evidence that the requester lost data; it is empty if there is none. */
+  | {
+      readonly kind: 'membership';
+      readonly config: MembershipConfig;
+      readonly votes: boolean;
+      readonly lossEvidence: string;
+    }
   /** Rebalance progress, from 0 to 1000. */
   | { readonly kind: 'moved'; readonly permille: number }
   /**

@@ -8,14 +8,14 @@
 import type { Micros } from '../register/ballot.js';
 
 export class RepairWatermarks {
-  readonly #marks: Map<string, Micros>;
+  readonly #watermarks: Map<string, Micros>;
   readonly #comparing = new Map<string, Micros>();
   #highest: Micros;
 
-  /** @param marks - the persisted watermarks, by peer id */
-  constructor(marks: Readonly<Record<string, Micros>> = {}) {
-    this.#marks = new Map(Object.entries(marks));
-    this.#highest = Math.max(0, ...this.#marks.values());
+  /** @param watermarks - the persisted watermarks, by peer id */
+  constructor(watermarks: Readonly<Record<string, Micros>> = {}) {
+    this.#watermarks = new Map(Object.entries(watermarks));
+    this.#highest = Math.max(0, ...this.#watermarks.values());
   }
 
   /** Records the start of a comparison that may skip ballots at or after `youngFrom`. */
@@ -28,7 +28,7 @@ export class RepairWatermarks {
   comparisonEnds(peer: string, complete: boolean): void {
     const mark = this.#comparing.get(peer);
     this.#comparing.delete(peer);
-    if (complete && mark !== undefined) this.#marks.set(peer, Math.max(mark, this.#marks.get(peer) ?? 0));
+    if (complete && mark !== undefined) this.#watermarks.set(peer, Math.max(mark, this.#watermarks.get(peer) ?? 0));
   }
 
   /**
@@ -37,7 +37,7 @@ export class RepairWatermarks {
    */
   accepted(time: Micros, from: string | null): boolean {
     if (time > this.#highest) return false;
-    const lowered = lower(this.#marks, time - 1, from);
+    const lowered = lower(this.#watermarks, time - 1, from);
     lower(this.#comparing, time - 1, from);
     return lowered;
   }
@@ -45,23 +45,23 @@ export class RepairWatermarks {
   /**
    * Returns the time up to which local writes have reached all of a key's other replicas; 0 if one was never compared.
    */
-  until(homes: readonly string[], self: string): Micros {
+  until(replicas: readonly string[], self: string): Micros {
     let until = Infinity;
-    for (const home of homes) if (home !== self) until = Math.min(until, this.#marks.get(home) ?? 0);
+    for (const replica of replicas) if (replica !== self) until = Math.min(until, this.#watermarks.get(replica) ?? 0);
     return until;
   }
 
   /** Returns the watermarks in their stored form. */
   toJSON(): Record<string, Micros> {
-    return Object.fromEntries(this.#marks);
+    return Object.fromEntries(this.#watermarks);
   }
 }
 
-function lower(marks: Map<string, Micros>, to: Micros, except: string | null): boolean {
+function lower(watermarks: Map<string, Micros>, to: Micros, except: string | null): boolean {
   let changed = false;
-  for (const [peer, mark] of marks) {
+  for (const [peer, mark] of watermarks) {
     if (peer === except || mark <= to) continue;
-    marks.set(peer, to);
+    watermarks.set(peer, to);
     changed = true;
   }
   return changed;

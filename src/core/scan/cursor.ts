@@ -40,8 +40,8 @@ export function openCursor(bytes: Uint8Array | undefined): Sealed | string {
   if (bytes[0]! > VERSION) {
     return `was made by a later version of the SDK (cursor version ${bytes[0]}, supported up to ${VERSION}): upgrade this SDK, or start without a cursor`;
   }
-  const parts = splitMac(bytes);
-  return bytes[0] !== VERSION || parts === undefined || parts.encoded.length <= HEAD_BYTES ? NOT_OURS : parts;
+  const sealed = splitMac(bytes);
+  return bytes[0] !== VERSION || sealed === undefined || sealed.encoded.length <= HEAD_BYTES ? NOT_OURS : sealed;
 }
 
 /** Decodes a payload whose MAC has been verified. Returns undefined if it is malformed. */

@@ -19,7 +19,7 @@ interface Listing {
 export interface MergedRow {
   /** The row with the highest ballot. */
   readonly row: RangeRow;
-  readonly homes: readonly string[];
+  readonly replicas: readonly string[];
   /** `differs` means that the key needs a read of its own. */
   readonly status: RowStatus | 'differs';
   /** The value under the highest ballot, if a replica sent it. */
@@ -39,7 +39,7 @@ export interface MergedRange {
 interface MergeRules {
   readonly range: KeyRange;
   readonly level: Level;
-  readonly homesOf: (key: string) => readonly string[];
+  readonly replicasOf: (key: string) => readonly string[];
 }
 
 export function mergeListings(listings: readonly Listing[], rules: MergeRules): MergedRange {
@@ -51,7 +51,7 @@ export function mergeListings(listings: readonly Listing[], rules: MergeRules): 
   const next = listings.map(() => 0);
   const rows: MergedRow[] = [];
   for (;;) {
-    const key = leastKey(listings, next, range);
+    const key = smallestKey(listings, next, range);
     if (key === undefined || (through !== null && compareIn(range, key, through) > 0)) return { rows, through };
     const merged = takeKey(listings, next, key, rules);
     if (merged !== undefined) rows.push(merged);
@@ -59,20 +59,23 @@ export function mergeListings(listings: readonly Listing[], rules: MergeRules): 
 }
 
 /** Merges listings that share one array of rows, as they do after their digests matched. */
-function mergeIdentical(listings: readonly Listing[], { level, homesOf }: MergeRules): MergedRow[] {
+function mergeIdentical(listings: readonly Listing[], { level, replicasOf }: MergeRules): MergedRow[] {
   const sets = new Map<readonly string[], { readonly answered: number; readonly isAgreed: boolean }>();
   const merged: MergedRow[] = [];
   for (const row of listings[0]!.rows) {
-    const homes = homesOf(row.key);
-    let set = sets.get(homes);
+    const replicas = replicasOf(row.key);
+    let set = sets.get(replicas);
     if (set === undefined) {
       let answered = 0;
-      for (const { node } of listings) if (homes.includes(node)) answered |= 1 << homes.indexOf(node);
-      sets.set(homes, (set = { answered, isAgreed: countBits(answered) >= requiredReplicas(level, homes.length) }));
+      for (const { node } of listings) if (replicas.includes(node)) answered |= 1 << replicas.indexOf(node);
+      sets.set(
+        replicas,
+        (set = { answered, isAgreed: countBits(answered) >= requiredReplicas(level, replicas.length) }),
+      );
     }
     const { answered, isAgreed } = set;
     const status = isAgreed ? row.status : 'differs';
-    if (answered !== 0) merged.push({ row, homes, status, content: row.content, holding: answered, answered });
+    if (answered !== 0) merged.push({ row, replicas, status, content: row.content, holding: answered, answered });
   }
   return merged;
 }
@@ -84,13 +87,14 @@ function commonEnd(listings: readonly Listing[], range: KeyRange): string | null
   return end;
 }
 
-function leastKey(listings: readonly Listing[], next: readonly number[], range: KeyRange): string | undefined {
-  let least: string | undefined;
+function smallestKey(listings: readonly Listing[], next: readonly number[], range: KeyRange): string | undefined {
+  let smallest: string | undefined;
   for (let i = 0; i < listings.length; i += 1) {
     const key = listings[i]!.rows[next[i]!]?.key;
-    if (key !== undefined && key !== least && (least === undefined || compareIn(range, key, least) < 0)) least = key;
+    if (key !== undefined && key !== smallest && (smallest === undefined || compareIn(range, key, smallest) < 0))
+      smallest = key;
   }
-  return least;
+  return smallest;
 }
 
 /** Advances every listing past `key` and combines their rows. Rows of nodes that are not replicas are ignored. */
@@ -98,9 +102,9 @@ function takeKey(
   listings: readonly Listing[],
   next: number[],
   key: string,
-  { level, homesOf }: MergeRules,
+  { level, replicasOf }: MergeRules,
 ): MergedRow | undefined {
-  const homes = homesOf(key);
+  const replicas = replicasOf(key);
   let best: RangeRow | undefined;
   let content: RowContent | null = null;
   let [holding, answered, isMixed] = [0, 0, false];
@@ -109,7 +113,7 @@ function takeKey(
     const row = rows[next[i]!];
     const hasKey = row?.key === key;
     if (hasKey) next[i]! += 1;
-    const index = homes.indexOf(node);
+    const index = replicas.indexOf(node);
     if (index < 0) continue;
     answered |= 1 << index;
     if (!hasKey) continue;
@@ -127,6 +131,6 @@ function takeKey(
     isMixed ||= row.status !== best!.status;
   }
   if (best === undefined) return undefined;
-  const isAgreed = !isMixed && countBits(holding) >= requiredReplicas(level, homes.length);
-  return { row: best, homes, status: isAgreed ? best.status : 'differs', content, holding, answered };
+  const isAgreed = !isMixed && countBits(holding) >= requiredReplicas(level, replicas.length);
+  return { row: best, replicas, status: isAgreed ? best.status : 'differs', content, holding, answered };
 }

@@ -13,7 +13,7 @@ import { majority, requiredReplicas, type Level } from '../level.js';
 export interface Candidate {
   readonly key: string;
   /** True if a majority of the key's replicas listed a value and none listed a tombstone. */
-  readonly sure: boolean;
+  readonly isConfirmed: boolean;
 }
 
 export interface ScanMergeOptions {
@@ -49,21 +49,21 @@ class List {
 
 export class ScanMerge {
   readonly #range: KeyRange;
-  readonly #homesOf: (key: string) => readonly string[];
+  readonly #replicasOf: (key: string) => readonly string[];
   readonly #lists: ReadonlyMap<string, List>;
   #through: string | undefined;
 
-  readonly #givesDeleted: boolean;
+  readonly #includesDeleted: boolean;
 
   constructor(
     nodes: readonly string[],
     range: KeyRange,
-    homesOf: (key: string) => readonly string[],
+    replicasOf: (key: string) => readonly string[],
     { deleted = false }: ScanMergeOptions = {},
   ) {
-    this.#givesDeleted = deleted;
+    this.#includesDeleted = deleted;
     this.#range = range;
-    this.#homesOf = homesOf;
+    this.#replicasOf = replicasOf;
     this.#lists = new Map(nodes.map((node) => [node, new List()]));
   }
 
@@ -74,7 +74,7 @@ export class ScanMerge {
 
   /** Whether the merge has reached the end of the range. */
   get isDone(): boolean {
-    return this.awaitingPage.length === 0 && this.#least() === undefined;
+    return this.awaitingPage.length === 0 && this.#smallest() === undefined;
   }
 
   /** The replicas whose next page is needed before the merge can continue. */
@@ -108,7 +108,7 @@ export class ScanMerge {
   /** Returns the next candidate, or undefined if the merge is done or needs another page. */
   next(): Candidate | undefined {
     const bound = this.#bound();
-    for (let key = this.#least(); key !== undefined && this.#isWithin(key, bound); key = this.#least()) {
+    for (let key = this.#smallest(); key !== undefined && this.#isWithin(key, bound); key = this.#smallest()) {
       this.#through = key;
       const candidate = this.#take(key);
       if (candidate !== undefined) return candidate;
@@ -135,13 +135,13 @@ export class ScanMerge {
     return bound === null || compareIn(this.#range, key, bound) <= 0;
   }
 
-  #least(): string | undefined {
-    let least: string | undefined;
+  #smallest(): string | undefined {
+    let smallest: string | undefined;
     for (const { first } of this.#lists.values()) {
-      if (first !== undefined && (least === undefined || compareIn(this.#range, first.key, least) < 0))
-        least = first.key;
+      if (first !== undefined && (smallest === undefined || compareIn(this.#range, first.key, smallest) < 0))
+        smallest = first.key;
     }
-    return least;
+    return smallest;
   }
 
   /**
@@ -149,25 +149,25 @@ export class ScanMerge {
    * deleted.
    */
   #take(key: string): Candidate | undefined {
-    const homes = this.#homesOf(key);
-    const needed = majority(homes.length);
+    const replicas = this.#replicasOf(key);
+    const needed = majority(replicas.length);
     const tombstones: Ballot[] = [];
     let values = 0;
-    let homeValues = 0;
+    let replicaValues = 0;
     let isDoubtful = false;
     for (const [node, list] of this.#lists) {
       if (list.first?.key !== key) continue;
       const { deleted } = list.first;
       list.next += 1;
-      const isHome = homes.includes(node);
+      const isReplica = replicas.includes(node);
       if (deleted === null) {
         values += 1;
         isDoubtful ||= list.isDoubtful;
-        if (isHome) homeValues += 1;
-      } else if (isHome) tombstones.push(deleted);
+        if (isReplica) replicaValues += 1;
+      } else if (isReplica) tombstones.push(deleted);
     }
-    if (!this.#givesDeleted && values === 0 && holdsMajority(tombstones, needed)) return undefined;
-    return { key, sure: homeValues >= needed && tombstones.length === 0 && !isDoubtful };
+    if (!this.#includesDeleted && values === 0 && holdsMajority(tombstones, needed)) return undefined;
+    return { key, isConfirmed: replicaValues >= needed && tombstones.length === 0 && !isDoubtful };
   }
 
   #interleaved({ keys, deleted }: KeyPage): Listed[] {
@@ -193,12 +193,12 @@ function holdsMajority(tombstones: readonly Ballot[], needed: number): boolean {
  * Returns undefined if every set is covered.
  */
 export function uncovered(
-  homeSets: readonly (readonly string[])[],
+  replicaSets: readonly (readonly string[])[],
   lost: ReadonlySet<string>,
   level: Level,
 ): readonly string[] | undefined {
-  return homeSets.find((homes) => {
-    const answered = homes.filter((node) => !lost.has(node)).length;
-    return answered < requiredReplicas(level, homes.length);
+  return replicaSets.find((replicas) => {
+    const answered = replicas.filter((node) => !lost.has(node)).length;
+    return answered < requiredReplicas(level, replicas.length);
   });
 }

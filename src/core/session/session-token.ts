@@ -35,13 +35,13 @@ export function hashOfKey(key: string): KeyHash {
 }
 
 /** Encodes a session token without its MAC. */
-export function encodeSeenStates(standings: ReadonlyMap<KeyHash, SeenKeyState>): Uint8Array {
+export function encodeSeenStates(seenStates: ReadonlyMap<KeyHash, SeenKeyState>): Uint8Array {
   const processes: ProcessId[] = [];
-  const places = [...standings.values()].map(({ accepted }) => placeOf(accepted, processes));
+  const indexes = [...seenStates.values()].map(({ accepted }) => indexOf(accepted, processes));
   const names = processes.map(({ node }) => new TextEncoder().encode(node));
   const head = names.reduce((bytes, name) => bytes + 1 + name.length + 8, 1 + 2);
-  const apart = [...standings.values()].filter((standing) => (flagsOf(standing) & APART) !== 0).length;
-  const bytes = new Uint8Array(head + 4 + standings.size * KEY_BYTES + apart * VERSION_BYTES);
+  const apart = [...seenStates.values()].filter((seenState) => (flagsOf(seenState) & APART) !== 0).length;
+  const bytes = new Uint8Array(head + 4 + seenStates.size * KEY_BYTES + apart * VERSION_BYTES);
   const out = new Fields(bytes);
   out.uint8(SESSION_TOKEN_VERSION);
   out.uint16(processes.length);
@@ -50,10 +50,10 @@ export function encodeSeenStates(standings: ReadonlyMap<KeyHash, SeenKeyState>):
     out.bytes(names[index]!);
     out.incarnation(incarnation);
   }
-  out.uint32(standings.size);
+  out.uint32(seenStates.size);
   let at = 0;
-  for (const [hash, standing] of standings) {
-    writeSeenState(out, hash, standing, places[at]!);
+  for (const [hash, seenState] of seenStates) {
+    writeSeenState(out, hash, seenState, indexes[at]!);
     at += 1;
   }
   return bytes;
@@ -69,19 +69,19 @@ export function decodeSeenStates(encoded: Uint8Array): Map<KeyHash, SeenKeyState
       const node = new TextDecoder('utf-8', { fatal: true }).decode(from.take(from.takeUint8()));
       processes.push({ node, incarnation: from.takeIncarnation() });
     }
-    const standings = new Map<KeyHash, SeenKeyState>();
+    const seenStates = new Map<KeyHash, SeenKeyState>();
     for (let left = from.takeUint32(); left > 0; left -= 1) {
-      const [hash, standing] = readSeenState(from, processes);
-      if (!isWellFormed(standing.accepted)) return undefined;
-      standings.set(hash, standing);
+      const [hash, seenState] = readSeenState(from, processes);
+      if (!isWellFormed(seenState.accepted)) return undefined;
+      seenStates.set(hash, seenState);
     }
-    return from.isAtEnd ? standings : undefined;
+    return from.isAtEnd ? seenStates : undefined;
   } catch {
     return undefined;
   }
 }
 
-function placeOf(accepted: Ballot, processes: ProcessId[]): number {
+function indexOf(accepted: Ballot, processes: ProcessId[]): number {
   const known = processes.findIndex((process) => sameProcess(process, accepted));
   if (known >= 0) return known;
   return processes.push({ node: accepted.node, incarnation: accepted.incarnation }) - 1;
@@ -93,13 +93,13 @@ function flagsOf({ accepted, version, absent }: SeenKeyState): number {
   return sameVersion(version, versionOf(accepted, 0)) ? flags : flags | APART;
 }
 
-function writeSeenState(out: Fields, hash: KeyHash, standing: SeenKeyState, process: number): void {
-  const { accepted, version } = standing;
+function writeSeenState(out: Fields, hash: KeyHash, seenState: SeenKeyState, process: number): void {
+  const { accepted, version } = seenState;
   out.float64(hash);
   out.float64(accepted.time);
   out.uint16(process);
   out.uint32(accepted.sub);
-  const flags = flagsOf(standing);
+  const flags = flagsOf(seenState);
   out.uint8(flags);
   if ((flags & APART) === 0) return;
   out.float64(version.time);

@@ -55,7 +55,7 @@ export class ChangeHistory {
     this.#entries.push(entry);
     this.#newest.set(key, entry);
     while (this.#newest.size > this.keysMax) this.#dropFirst();
-    if (this.#entries.length > 2 * this.#newest.size + 1_000) this.#tidy();
+    if (this.#entries.length > 2 * this.#newest.size + 1_000) this.#compact();
     return true;
   }
 
@@ -78,7 +78,7 @@ export class ChangeHistory {
     if (isNewest) this.#newest.delete(key);
   }
 
-  #tidy(): void {
+  #compact(): void {
     this.#entries = this.#entries.slice(this.#first).filter(({ isNewest }) => isNewest);
     this.#first = 0;
   }

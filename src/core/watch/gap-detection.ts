@@ -32,10 +32,10 @@ export type ChangeLogPositions = ReadonlyMap<string, ChangeLogPosition>;
 
 class FollowedLog {
   /** The position up to which changes were received; undefined before the first subscription. */
-  place: ChangeLogPosition | undefined;
+  position: ChangeLogPosition | undefined;
   /** The logical time (`#opening`) at which the log was last resumed after a gap. */
   brokenAt = 0;
-  /** Whether no change up to `place` is missing. */
+  /** Whether no change up to `position` is missing. */
   isCovered = false;
   /** The logical time of the latest subscription request to this node. */
   askedAt = 0;
@@ -52,12 +52,12 @@ export class GapDetector {
   /** @param known - the positions to resume from; omit to watch only future changes */
   constructor(known?: ChangeLogPositions) {
     this.#hasBegun = known !== undefined;
-    for (const [node, place] of known ?? []) Object.assign(this.#log(node), { place, isCovered: true });
+    for (const [node, position] of known ?? []) Object.assign(this.#log(node), { position, isCovered: true });
   }
 
   /** Returns the position at which to resume a node's log, or undefined to start at its end. */
-  placeOf(node: string): ChangeLogPosition | undefined {
-    return this.#logs.get(node)?.place;
+  positionOf(node: string): ChangeLogPosition | undefined {
+    return this.#logs.get(node)?.position;
   }
 
   /** Records that a subscription request is about to be sent to the node. */
@@ -67,38 +67,38 @@ export class GapDetector {
   }
 
   /**
-   * Records that a node's stream starts at `place` and its log currently ends at `end`. Returns true if this leaves a
-   * gap; the caller must then request the other logs' end positions again.
+   * Records that a node's stream starts at `position` and its log currently ends at `end`. Returns true if this leaves
+   * a gap; the caller must then request the other logs' end positions again.
    */
-  opened(node: string, place: ChangeLogPosition, end: number): boolean {
+  opened(node: string, position: ChangeLogPosition, end: number): boolean {
     const log = this.#log(node);
-    const isBreak = log.place?.log !== place.log || log.place.position !== place.position;
+    const isBreak = log.position?.log !== position.log || log.position.position !== position.position;
     log.end = end;
-    log.place = place;
+    log.position = position;
     if (isBreak) {
       log.isCovered = !this.#hasBegun;
       this.#opening += 1;
       log.brokenAt = this.#opening;
     }
-    this.#noteRead(log);
+    this.#recordRead(log);
     return isBreak && this.#hasBegun;
   }
 
   /** Records that the node's changes up to `position` have been received. */
   reached(node: string, position: number): void {
     const log = this.#log(node);
-    log.place = { log: log.place!.log, position };
-    this.#noteRead(log);
+    log.position = { log: log.position!.log, position };
+    this.#recordRead(log);
   }
 
   /**
    * Returns `whole` if no majority-acknowledged write can be missed, `waiting` if too few nodes have responded to
    * start, or `broken` if writes may have been missed and the watcher must rescan.
    */
-  judge(homeSets: readonly (readonly string[])[]): 'whole' | 'waiting' | 'broken' {
-    this.#closeGaps(homeSets);
-    const isWhole = meetsMajorities(homeSets, (node) => this.#logs.get(node)?.isCovered === true);
-    if (!isWhole) return this.#hasBegun ? 'broken' : 'waiting';
+  judge(replicaSets: readonly (readonly string[])[]): 'whole' | 'waiting' | 'broken' {
+    this.#closeGaps(replicaSets);
+    const isComplete = meetsMajorities(replicaSets, (node) => this.#logs.get(node)?.isCovered === true);
+    if (!isComplete) return this.#hasBegun ? 'broken' : 'waiting';
     this.#hasBegun = true;
     return 'whole';
   }
@@ -112,35 +112,35 @@ export class GapDetector {
    * Whether the watcher has received every write that a majority had acknowledged when it subscribed. One log from
    * every majority is enough, so a node that is down does not delay this.
    */
-  isRead(homeSets: readonly (readonly string[])[]): boolean {
-    return meetsMajorities(homeSets, (node) => {
+  isRead(replicaSets: readonly (readonly string[])[]): boolean {
+    return meetsMajorities(replicaSets, (node) => {
       const { isCovered, askedAt, readUntil } = this.#logs.get(node) ?? UNKNOWN;
       return isCovered && readUntil > 0 && readUntil === askedAt;
     });
   }
 
   /** The positions from which a later watcher can resume. */
-  get places(): ChangeLogPositions {
+  get positions(): ChangeLogPositions {
     const covered = [...this.#logs].filter(([, { isCovered }]) => isCovered);
-    return new Map(covered.map(([node, { place }]) => [node, place!]));
+    return new Map(covered.map(([node, { position }]) => [node, position!]));
   }
 
   /**
    * Treats a change log with a gap as complete again once enough other nodes' logs have been read past the time of the
    * gap.
    */
-  #closeGaps(homeSets: readonly (readonly string[])[]): void {
+  #closeGaps(replicaSets: readonly (readonly string[])[]): void {
     for (const [node, log] of this.#logs) {
-      if (log.isCovered || log.place === undefined) continue;
-      log.isCovered = meetsMajorities(homeSets, (other) => {
+      if (log.isCovered || log.position === undefined) continue;
+      log.isCovered = meetsMajorities(replicaSets, (other) => {
         const { isCovered, readUntil } = this.#logs.get(other) ?? UNKNOWN;
         return other !== node && isCovered && readUntil > log.brokenAt;
       });
     }
   }
 
-  #noteRead(log: FollowedLog): void {
-    if (log.place!.position >= log.end) log.readUntil = log.askedAt;
+  #recordRead(log: FollowedLog): void {
+    if (log.position!.position >= log.end) log.readUntil = log.askedAt;
   }
 
   #log(node: string): FollowedLog {
@@ -153,6 +153,8 @@ export class GapDetector {
 const UNKNOWN = new FollowedLog();
 
 /** Whether the nodes that match `has` intersect every majority of every replica set. */
-export function meetsMajorities(homeSets: readonly (readonly string[])[], has: (node: string) => boolean): boolean {
-  return homeSets.every((homes) => homes.filter((home) => !has(home)).length < majority(homes.length));
+export function meetsMajorities(replicaSets: readonly (readonly string[])[], has: (node: string) => boolean): boolean {
+  return replicaSets.every(
+    (replicas) => replicas.filter((replica) => !has(replica)).length < majority(replicas.length),
+  );
 }

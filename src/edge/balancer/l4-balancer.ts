@@ -64,13 +64,13 @@ export class L4Balancer {
   readonly #checks = new AbortController();
   #stopped: Promise<void> | undefined;
   #whenEmpty: () => void = () => undefined;
-  #lastPlace = -1;
+  #lastIndex = -1;
   #retried = 0;
   #tooMany = 0;
   #noNode = 0;
 
   private constructor(private readonly options: L4Options) {
-    this.#nodes = options.backends.map((backend, place) => new L4Node(backend, place));
+    this.#nodes = options.backends.map((backend, index) => new L4Node(backend, index));
     this.#server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, (client) => void this.#accept(client));
     this.#server.maxConnections = options.connectionsMax ?? L4_CONNECTIONS_MAX;
     this.#server.on('drop', () => (this.#tooMany += 1));
@@ -206,9 +206,9 @@ export class L4Balancer {
   #pick(client: Socket, tried: ReadonlySet<L4Node>): L4Node | undefined {
     const { strategy = 'least-connections', random } = this.options;
     const ready = this.#nodes.filter((node) => node.isUp && !tried.has(node));
-    const draw = { lastPlace: this.#lastPlace, source: client.remoteAddress ?? '', random };
+    const draw = { lastIndex: this.#lastIndex, source: client.remoteAddress ?? '', random };
     const node = pickNode(strategy, ready, draw);
-    if (node !== undefined) this.#lastPlace = node.place;
+    if (node !== undefined) this.#lastIndex = node.index;
     return node;
   }
 

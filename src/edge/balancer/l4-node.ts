@@ -42,7 +42,7 @@ export class L4Node implements L4Candidate {
   /** False once the node has left the cluster. It then receives no new connections. */
   isMember = true;
   readonly #relays = new Set<L4Relay>();
-  #dialling = 0;
+  #pendingDials = 0;
   #total = 0;
   #failed = 0;
   #cut = 0;
@@ -51,7 +51,7 @@ export class L4Node implements L4Candidate {
 
   constructor(
     readonly backend: L4Backend,
-    readonly place: number,
+    readonly index: number,
   ) {}
 
   get name(): string {
@@ -64,14 +64,14 @@ export class L4Node implements L4Candidate {
 
   /** Number of open and pending connections. Counting pending ones spreads a burst of clients across the nodes. */
   get connections(): number {
-    return this.#relays.size + this.#dialling;
+    return this.#relays.size + this.#pendingDials;
   }
 
   /** Opens a connection to the node. Never rejects. */
   async dial(options: L4DialOptions): Promise<L4DialResult> {
-    this.#dialling += 1;
+    this.#pendingDials += 1;
     const dialled = await dialNode(this.backend.address, options);
-    this.#dialling -= 1;
+    this.#pendingDials -= 1;
     if (dialled.kind === 'failed') this.#failed += 1;
     return dialled;
   }

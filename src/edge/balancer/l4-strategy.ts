@@ -17,21 +17,21 @@ export interface L4Candidate {
   /** Unique name, stable for the lifetime of the balancer. */
   readonly name: string;
   /** Index in the list of all nodes. */
-  readonly place: number;
+  readonly index: number;
   /** Current number of connections. */
   readonly connections: number;
 }
 
 export interface L4PickContext {
   /** Index of the node that received the previous connection, or -1. */
-  readonly lastPlace: number;
+  readonly lastIndex: number;
   /** The client's host, without its port. */
   readonly source: string;
   /** Returns a uniform random number in [0, 1). */
   readonly random: () => number;
 }
 
-/** Picks one of the candidates, which must be sorted by `place`. Returns undefined if there are none. */
+/** Picks one of the candidates, which must be sorted by `index`. Returns undefined if there are none. */
 export function pickNode<T extends L4Candidate>(
   strategy: L4Strategy,
   candidates: readonly T[],
@@ -39,9 +39,9 @@ export function pickNode<T extends L4Candidate>(
 ): T | undefined {
   switch (strategy) {
     case 'least-connections':
-      return nextOf(fewestOf(candidates), draw.lastPlace);
+      return nextOf(fewestOf(candidates), draw.lastIndex);
     case 'round-robin':
-      return nextOf(candidates, draw.lastPlace);
+      return nextOf(candidates, draw.lastIndex);
     case 'power-of-two':
       return new PowerOfTwo({ unit: draw.random }).pick(
         candidates.map((candidate) => ({ candidate, score: () => candidate.connections })),
@@ -57,18 +57,18 @@ function fewestOf<T extends L4Candidate>(candidates: readonly T[]): readonly T[]
   return candidates.filter(({ connections }) => connections === fewest);
 }
 
-/** Returns the first candidate after index `lastPlace`, wrapping around at the end. */
-function nextOf<T extends L4Candidate>(candidates: readonly T[], lastPlace: number): T | undefined {
-  return candidates.find(({ place }) => place > lastPlace) ?? candidates[0];
+/** Returns the first candidate after index `lastIndex`, wrapping around at the end. */
+function nextOf<T extends L4Candidate>(candidates: readonly T[], lastIndex: number): T | undefined {
+  return candidates.find(({ index }) => index > lastIndex) ?? candidates[0];
 }
 
 function highestOf<T extends L4Candidate>(candidates: readonly T[], source: string): T | undefined {
   let highest: T | undefined;
-  let most = -1;
+  let max = -1;
   for (const candidate of candidates) {
     const weight = hashText(`${source} ${candidate.name}`);
-    if (weight <= most) continue;
-    most = weight;
+    if (weight <= max) continue;
+    max = weight;
     highest = candidate;
   }
   return highest;

@@ -223,8 +223,8 @@ class GatewayHandler {
     if (method === 'PUT') return putKey({ client, clock }, key, exchange);
     if (method === 'DELETE') return deleteKey({ client, clock }, key, exchange);
     if (method !== 'GET') return wrongMethod('GET, HEAD, PUT, DELETE');
-    const parts = { client, cache, clock, freshness: this.#freshness, analytics: this.#analytics };
-    return readKey(parts, key, exchange);
+    const deps = { client, cache, clock, freshness: this.#freshness, analytics: this.#analytics };
+    return readKey(deps, key, exchange);
   }
 
   async #statusRoutes({ method, path }: GatewayRequest): Promise<GatewayResponse> {

@@ -37,8 +37,8 @@ interface LookupResult {
   readonly heldAgeMs: number | undefined;
 }
 
-export async function readKey(parts: ReadDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
-  const { clock, cache, analytics, freshness } = parts;
+export async function readKey(deps: ReadDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
+  const { clock, cache, analytics, freshness } = deps;
   checkNames(exchange.query, ['level']);
   const level = levelOf(exchange.query);
   const directives = directivesOf(exchange.headers['cache-control'], exchange.headers.pragma);
@@ -65,8 +65,8 @@ export async function readKey(parts: ReadDeps, key: string, exchange: GatewayReq
     );
   }
   try {
-    const looked = await lookUp(parts, key, { level, directives, allowedMs, heldAgeMs, exchange });
-    const answer = answerOf(parts, exchange, level, conditions, looked);
+    const looked = await lookUp(deps, key, { level, directives, allowedMs, heldAgeMs, exchange });
+    const answer = answerOf(deps, exchange, level, conditions, looked);
     record(looked.outcome, Buffer.byteLength(answer.body));
     return answer;
   } catch (error) {
@@ -94,7 +94,7 @@ async function lookUp({ client, cache }: ReadDeps, key: string, asked: LookupReq
 }
 
 function answerOf(
-  parts: ReadDeps,
+  deps: ReadDeps,
   exchange: GatewayRequest,
   level: Level | undefined,
   conditions: Preconditions | undefined,
@@ -102,13 +102,13 @@ function answerOf(
 ): GatewayResponse {
   const { result, outcome, ageMs, heldAgeMs } = looked;
   const { found, version, receipt } = result;
-  const nowMs = parts.clock.physicalMicros() / 1_000;
+  const nowMs = deps.clock.physicalMicros() / 1_000;
   const tag = entityTag(version);
   const modifiedMs = lastModifiedMs(version, nowMs);
-  const ttlMs = parts.cache.remainingTtlMs(result);
+  const ttlMs = deps.cache.remainingTtlMs(result);
   const headers: Record<string, string> = {
-    'cache-control': cacheControlOf(exchange.headers, level, cacheControlWithin(parts.freshness, ttlMs)),
-    'cache-status': cacheStatus(outcome, parts.freshness.freshMs, { ageMs, heldAgeMs, ttlMs }),
+    'cache-control': cacheControlOf(exchange.headers, level, cacheControlWithin(deps.freshness, ttlMs)),
+    'cache-status': cacheStatus(outcome, deps.freshness.freshMs, { ageMs, heldAgeMs, ttlMs }),
     age: String(Math.floor(ageMs / 1_000)),
     ...receiptHeaders(receipt),
   };

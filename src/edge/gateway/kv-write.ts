@@ -14,8 +14,8 @@ import { problem } from './problem-details.js';
 import { receiptHeaders, valueOf } from './representation.js';
 import { entityTag } from './validators.js';
 
-export async function putKey(parts: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
-  const { client, clock } = parts;
+export async function putKey(deps: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
+  const { client, clock } = deps;
   const { 'content-type': type, 'content-range': range } = exchange.headers;
   if (range !== undefined) {
     throw invalidArgument('A PUT with Content-Range is not supported. Nothing was changed. Send the whole value.');
@@ -26,7 +26,7 @@ export async function putKey(parts: WriteDeps, key: string, exchange: GatewayReq
   const value = valueOf(body, type);
   const result = await (conditions === undefined
     ? client.put(key, value, options)
-    : writeIf(parts, conditions, {
+    : writeIf(deps, conditions, {
         key,
         options,
         content: ['PUT', String(options.ttlMs), body],
@@ -35,14 +35,14 @@ export async function putKey(parts: WriteDeps, key: string, exchange: GatewayReq
   return 'status' in result ? result : written(result.existed === false ? 201 : 200, result);
 }
 
-export async function deleteKey(parts: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
-  const { client, clock } = parts;
+export async function deleteKey(deps: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
+  const { client, clock } = deps;
   const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
   checkNames(exchange.query, ['level']);
   const options = mutateOptionsOf(exchange.query, exchange.headers);
   const result = await (conditions === undefined
     ? client.delete(key, options)
-    : writeIf(parts, conditions, {
+    : writeIf(deps, conditions, {
         key,
         options,
         content: ['DELETE'],

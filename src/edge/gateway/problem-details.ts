@@ -47,9 +47,9 @@ export function problemOf(error: unknown): GatewayResponse {
   const { message, ...details } = error.toJSON();
   const isUnknown = error.code === 'UNAUTHENTICATED';
   if (isUnknown) return problem(status, message, details, AUTH_CHALLENGE);
-  const isToWait = status === 429 || status === 503;
+  const shouldRetryLater = status === 429 || status === 503;
   const seconds = Math.max(RETRY_AFTER_SECONDS, Math.ceil((error.retryAfterMs ?? 0) / 1_000));
-  return problem(status, message, details, isToWait ? { 'retry-after': String(seconds) } : {});
+  return problem(status, message, details, shouldRetryLater ? { 'retry-after': String(seconds) } : {});
 }
 
 export function problem(

@@ -8,7 +8,7 @@ import { arityError, type CommandCall, type Command } from './commands/command.j
 import { unsupportedCommand } from './commands/unsupported.js';
 import { commandNamed } from './commands/command-table.js';
 import type { ServerContext } from './server-context.js';
-import { carryOut, enqueue } from './dispatch.js';
+import { execute, enqueue } from './dispatch.js';
 import { replyFailure, NO_AUTH } from './error-replies.js';
 import { CommandReader, ProtocolError, type ReaderLimits } from './resp/command-reader.js';
 import { ErrorReply, type RespReply } from './resp/reply.js';
@@ -96,7 +96,7 @@ export class Connection {
     this.#session = session;
     this.#context = endpoint;
     this.#outbox = outbox;
-    session.tell = (reply) => this.#push(reply);
+    session.push = (reply) => this.#push(reply);
     socket.on('data', (chunk: Buffer) => {
       this.#reader.feed(chunk);
       this.#proceed();
@@ -167,14 +167,14 @@ export class Connection {
 
   #begin(words: CommandArgs): void {
     const command = this.#commandOf(words);
-    const isAlone = command !== undefined && isBarrier(command, words);
-    if (isAlone && this.#first !== undefined) {
+    const runsAsBarrier = command !== undefined && isBarrier(command, words);
+    if (runsAsBarrier && this.#first !== undefined) {
       this.#waitingBarrier = words;
       return;
     }
     const pending = new Pending(words, this.#session, this.#context, command);
     this.#append(pending);
-    if (isAlone) this.#runningBarrier = pending;
+    if (runsAsBarrier) this.#runningBarrier = pending;
     this.#context.commands += 1;
     try {
       const reply = this.#run(pending);
@@ -198,14 +198,14 @@ export class Connection {
     const { command, words, session } = pending;
     const refusal = command === undefined ? this.#unknown(words) : refusalOf(command, words, session);
     const { transaction } = session;
-    if (transaction !== undefined && command?.amidMulti !== 'atOnce')
+    if (transaction !== undefined && command?.duringMulti !== 'atOnce')
       return refusal === undefined
         ? enqueue(transaction, command!, new Pending(words, session, this.#context, command))
         : transaction.abort(refusal);
     // A transaction must end even if its token was revoked, because AUTH is not allowed inside one.
     if (refusal === NO_AUTH && ['EXEC', 'DISCARD'].includes(command!.name))
       session.transaction = session.watch = undefined;
-    return refusal ?? carryOut(command!, pending);
+    return refusal ?? execute(command!, pending);
   }
 
   #unknown(words: CommandArgs): ErrorReply {
@@ -270,15 +270,15 @@ export class Connection {
 
 /** Checks authentication, arity and MULTI restrictions. Returns undefined if the command may run or be queued. */
 function refusalOf(command: Command, words: CommandArgs, session: RedisSession): ErrorReply | undefined {
-  const { name, isOpen, amidMulti } = command;
+  const { name, isOpen, duringMulti } = command;
   if (!session.isIn && isOpen !== true) return NO_AUTH;
   const wrongArity = arityError(command, words);
   if (wrongArity !== undefined) return wrongArity;
-  if (session.transaction !== undefined && amidMulti === 'refused')
+  if (session.transaction !== undefined && duringMulti === 'refused')
     return new ErrorReply(`ERR ${name} is not allowed between MULTI and EXEC`);
   return undefined;
 }
 
-function isBarrier({ isAlone, keys }: Command, words: CommandArgs): boolean {
-  return isAlone === true || (keys !== undefined && keys[1] < 0 && words.count > BARRIER_ARGUMENTS);
+function isBarrier({ isBarrier: runsAsBarrier, keys }: Command, words: CommandArgs): boolean {
+  return runsAsBarrier === true || (keys !== undefined && keys[1] < 0 && words.count > BARRIER_ARGUMENTS);
 }

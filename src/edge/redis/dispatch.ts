@@ -8,7 +8,7 @@ import { keyIn } from './rules/key-names.js';
 import type { AsyncEdit } from './store/read-modify-write.js';
 import { combinedScope, SEVERAL_KEYS, type KeyScope, type Transaction } from './transaction.js';
 
-export function carryOut(command: Command, call: CommandCall): RespReply | Promise<RespReply> {
+export function execute(command: Command, call: CommandCall): RespReply | Promise<RespReply> {
   trackReads(command, call);
   return command.run(call);
 }
@@ -21,9 +21,9 @@ export function enqueue(transaction: Transaction, command: Command, call: Comman
     bytes: words.bytesInAll,
     scope: scopeOf(command, words, transaction.database),
     isWrite: command.isWrite === true,
-    carryOut: async () => {
+    execute: async () => {
       try {
-        return { reply: await carryOut(command, call), receipt: call.receipt };
+        return { reply: await execute(command, call), receipt: call.receipt };
       } catch (error) {
         return { reply: replyFailure(error), receipt: call.receipt };
       }

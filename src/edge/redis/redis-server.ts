@@ -92,7 +92,7 @@ class ConnectionManager implements FlushQueue {
     const { endpoint } = this;
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
     const session = new RedisSession((this.#lastId += 1), address, endpoint.clock.monotonicMs());
-    session.enter(endpoint.anybody);
+    session.enter(endpoint.anonymousUser);
     const connection = new Connection(socket, session, endpoint, this);
     endpoint.sessions.set(session.id, session);
     endpoint.connections += 1;

@@ -33,7 +33,7 @@ export class ServerContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly version: string;
-  readonly places: ScanCursors;
+  readonly scanCursors: ScanCursors;
   readonly scripts = new ScriptCache();
   readonly scriptRunner: ScriptRunner;
   readonly sessions = new Map<number, RedisSession>();
@@ -55,7 +55,7 @@ export class ServerContext {
     this.clock = clock;
     this.random = random;
     this.version = version;
-    this.places = new ScanCursors(random);
+    this.scanCursors = new ScanCursors(random);
     this.scriptRunner = new ScriptRunner(clock);
     this.startedMs = clock.monotonicMs();
     this.#users = users;
@@ -63,7 +63,7 @@ export class ServerContext {
   }
 
   /** The anonymous user, or undefined if authentication is required. */
-  get anybody(): UserEntry | undefined {
+  get anonymousUser(): UserEntry | undefined {
     return this.#anonymous;
   }
 

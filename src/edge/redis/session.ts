@@ -48,7 +48,7 @@ export class RedisSession {
   /** Whether to stop reading commands and close after the pending replies. */
   isEnding = false;
   /** Sends a push message after the pending replies. */
-  tell: (reply: RespReply) => void = () => undefined;
+  push: (reply: RespReply) => void = () => undefined;
   subscriptions: Subscriptions | undefined;
   /** Set while CLIENT TRACKING is on. */
   tracking: Tracking | undefined;
@@ -64,8 +64,8 @@ export class RedisSession {
   ) {}
 
   /**
-   * The consistency level for the next command. During a WATCH it is at least QUORUM, because a client that read a value
-   * older than the watched version would overwrite an update that it has not seen.
+   * The consistency level for the next command. During a WATCH it is at least QUORUM, because a client that read a
+   * value older than the watched version would overwrite an update that it has not seen.
    */
   get level(): Level | undefined {
     return typeof this.watch === 'object' && this.chosenLevel !== 'ALL' ? 'QUORUM' : this.chosenLevel;
@@ -93,7 +93,7 @@ export class RedisSession {
   }
 
   /** Resolves once the change feed is active. */
-  get hearing(): Promise<void> {
+  get feedReady(): Promise<void> {
     return this.#entered.changeFeed.begun;
   }
 
@@ -154,7 +154,7 @@ export class RedisSession {
     this.tracking?.missed();
     this.unsubscribe();
     this.untrack();
-    this.tell(new ErrorReply(`ERR Notifications stopped: ${reason}`));
+    this.push(new ErrorReply(`ERR Notifications stopped: ${reason}`));
     this.isEnding = true;
   }
 

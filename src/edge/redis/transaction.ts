@@ -11,7 +11,9 @@ const COMMAND_BYTES = 256;
 const CONCURRENCY_MAX = 64;
 
 const QUEUED = new Status('QUEUED');
-const TOO_MUCH = new ErrorReply('ERR The commands between MULTI and EXEC exceed 64 MiB. Send them in smaller batches.');
+const QUEUE_TOO_LARGE = new ErrorReply(
+  'ERR The commands between MULTI and EXEC exceed 64 MiB. Send them in smaller batches.',
+);
 
 export interface TransactionAnswer {
   readonly reply: RespReply;
@@ -44,7 +46,7 @@ export interface QueuedCommand {
   readonly scope: KeyScope;
   readonly isWrite: boolean;
   /** Executes the command. Errors are returned as replies, never thrown. */
-  readonly carryOut: () => Promise<TransactionAnswer>;
+  readonly execute: () => Promise<TransactionAnswer>;
   /** Returns the command's effect instead of executing it. Requires a scope of one key. */
   readonly toEdit: () => AsyncEdit;
 }
@@ -53,7 +55,7 @@ export class Transaction {
   #queue: QueuedCommand[] = [];
   #bytes = 0;
   /** True if a command was rejected while queuing, which makes EXEC abort. */
-  isSpoilt = false;
+  isAborted = false;
   scope: KeyScope;
 
   constructor(
@@ -66,9 +68,9 @@ export class Transaction {
   }
 
   enqueue(command: QueuedCommand): RespReply {
-    if (this.isSpoilt) return QUEUED;
+    if (this.isAborted) return QUEUED;
     this.#bytes += command.bytes + COMMAND_BYTES;
-    if (this.#bytes > QUEUE_BYTES_MAX) return this.abort(TOO_MUCH);
+    if (this.#bytes > QUEUE_BYTES_MAX) return this.abort(QUEUE_TOO_LARGE);
     this.#queue.push(command);
     this.scope = combinedScope(this.scope, command.scope);
     return QUEUED;
@@ -76,7 +78,7 @@ export class Transaction {
 
   /** Marks the transaction as aborted and returns `refusal`. */
   abort(refusal: ErrorReply): ErrorReply {
-    this.isSpoilt = true;
+    this.isAborted = true;
     this.#queue = [];
     return refusal;
   }

@@ -40,7 +40,7 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
     ...(stats.disk === undefined ? [] : diskMetrics(stats.disk)),
     ...repairMetrics(stats),
     ...peerGauges(stats.peers),
-    ...policyGauges(stats.stand),
+    ...policyGauges(stats.policyState),
     ...counterfactualCounters(stats.live),
     counterfactualDurations(stats.live, bounds),
     ...stalenessGauges(stats.live),
@@ -136,7 +136,7 @@ function peerGauges(peers: readonly PeerStats[]): MetricFamily[] {
   ];
 }
 
-function policyGauges({ policy: present, epoch, settled, settlingProgress }: NodeStats['stand']): MetricFamily[] {
+function policyGauges({ policy: present, epoch, settled, settlingProgress }: NodeStats['policyState']): MetricFamily[] {
   return [
     gauges(
       'fulcrum_policy',

@@ -17,7 +17,7 @@ export interface NodeReadiness extends NodeIdentity {
   readonly joining: boolean;
   /** The cluster's zones, judged by the nodes that this one reaches. Absent in a cluster without zones. */
   readonly zones?: readonly ZoneStatus[] | undefined;
-  readonly stand: NodeState['stand'];
+  readonly stand: NodeState['policyState'];
   readonly repair: RepairReadiness;
 }
 
@@ -42,20 +42,22 @@ export interface NodeIdentity {
 /** Builds the readiness report. `refusals` maps each peer that rejects this node to its reason. */
 export function readinessOf(
   identity: NodeIdentity,
-  { ready, standing, members, peers, stand, repair }: NodeState,
+  { ready, memberStatus, members, peers, policyState, repair }: NodeState,
   stopping: boolean,
   refusals: ReadonlyMap<string, string>,
 ): NodeReadiness {
   const { treesComplete, keysScanned, comparing = null, progress, mended, conflictsKept: conflicts } = repair;
   const hints = Object.fromEntries(peers.filter((peer) => peer.hints > 0).map((peer) => [peer.id, peer.hints]));
   const available = peers.filter(({ reachable }) => reachable).map(({ id }) => id);
-  if (standing.phase === 'voting') available.push(identity.node);
+  if (memberStatus.phase === 'voting') available.push(identity.node);
   return {
     ready: ready && !stopping,
-    ...(stopping ? { reason: 'the node is stopping' } : !ready && { reason: unreadyReason(standing, peers, refusals) }),
+    ...(stopping
+      ? { reason: 'the node is stopping' }
+      : !ready && { reason: unreadyReason(memberStatus, peers, refusals) }),
     ...identity,
-    phase: standing.phase,
-    learnt: standing.learnt,
+    phase: memberStatus.phase,
+    learnt: memberStatus.learnt,
     joining: !members.layout.nodes.includes(identity.node) && identity.node in members.layout.addresses,
     peers: peers.map(({ id, reachable, roundTripMs, clockOffsetMs }) => ({
       id,
@@ -64,7 +66,7 @@ export function readinessOf(
       clockOffsetMs,
     })),
     ...(members.layout.zones && { zones: zoneStatuses(members.layout, available) }),
-    stand,
+    stand: policyState,
     repair: { hints, treesComplete, keysScanned, comparing, progress, mended, conflicts },
   };
 }

@@ -25,7 +25,7 @@ interface SamplerDeps {
   readonly onChecked: (level: Level, freshness: Freshness) => void;
 }
 
-type AnsweredRead = Pick<PendingRequest, 'key' | 'homes' | 'level' | 'startedMs'>;
+type AnsweredRead = Pick<PendingRequest, 'key' | 'replicas' | 'level' | 'startedMs'>;
 
 /** Recent writes that this node acknowledged as coordinator. */
 export interface Acknowledged {
@@ -47,14 +47,14 @@ export class CounterfactualSampler {
   readonly #awaitingReply = new WeakMap<PendingRequest, SampledRead>();
   #timed: TimedWrite | null = null;
 
-  constructor(parts: SamplerDeps) {
-    const unit = (): number => parts.context.random.unit();
-    this.#deps = parts;
-    this.#acknowledged = parts.share > 0 ? new AcknowledgedWrites() : undefined;
+  constructor(deps: SamplerDeps) {
+    const unit = (): number => deps.context.random.unit();
+    this.#deps = deps;
+    this.#acknowledged = deps.share > 0 ? new AcknowledgedWrites() : undefined;
     this.log = new CounterfactualLog(unit);
-    const perSecondMax = (): number => samplesPerSecond(parts.context.ring.nodes.length);
-    this.#reads = new Sampler(parts.share, perSecondMax, unit);
-    this.#writes = new Sampler(parts.share, perSecondMax, unit);
+    const perSecondMax = (): number => samplesPerSecond(deps.context.ring.nodes.length);
+    this.#reads = new Sampler(deps.share, perSecondMax, unit);
+    this.#writes = new Sampler(deps.share, perSecondMax, unit);
   }
 
   /**
@@ -74,9 +74,9 @@ export class CounterfactualSampler {
       this.#acknowledged?.add(pending.key, reply.version, this.#deps.context.clock.physicalMicros());
   }
 
-  readLocally(key: string, homes: readonly string[], reply: ValueReply): void {
+  readLocally(key: string, replicas: readonly string[], reply: ValueReply): void {
     if (this.#deps.share === 0 || !this.#reads.takes()) return;
-    const read: AnsweredRead = { key, homes, level: 'ONE', startedMs: this.#deps.context.clock.monotonicMs() };
+    const read: AnsweredRead = { key, replicas, level: 'ONE', startedMs: this.#deps.context.clock.monotonicMs() };
     this.#sample(read).onClientReply(this.#actual(read, reply));
   }
 
@@ -102,11 +102,11 @@ export class CounterfactualSampler {
     for (const write of this.#writesInFlight) if (write.isLate) this.#onWritten(write);
   }
 
-  #sample({ key, homes }: AnsweredRead): SampledRead {
+  #sample({ key, replicas }: AnsweredRead): SampledRead {
     const { context } = this.#deps;
     const acknowledged = this.#acknowledged?.of(key) ?? [];
     const onTimed = this.log.addTimed.bind(this.log);
-    const sample = { key, homes, acknowledged, onTimed };
+    const sample = { key, replicas, acknowledged, onTimed };
     const read = new SampledRead(context, sample, this.#onRead);
     this.#readsInFlight.add(read);
     read.start();
@@ -133,22 +133,22 @@ export class CounterfactualSampler {
 
   readonly #onWritten = (sampled: SampledWrite): void => {
     if (!this.#writesInFlight.delete(sampled)) return;
-    const { homes, required } = sampled.write;
+    const { replicas, required } = sampled.write;
     const times = [...sampled.arrivals.values()].sort((a, b) => a - b);
-    const reached = LEVELS.map((level) => [level, times[requiredReplicas(level, homes.length) - 1]]);
+    const reached = LEVELS.map((level) => [level, times[requiredReplicas(level, replicas.length) - 1]]);
     const { self, clock } = this.#deps.context;
     this.log.addWrite(Object.fromEntries(reached) as WriteObservation, clock.monotonicMs());
-    const delays = this.#delays(homes, sampled.arrivals);
+    const delays = this.#delays(replicas, sampled.arrivals);
     if (delays === undefined) return;
     this.#timed = { required, delays };
     this.log.addTimed(self.node, this.#timed);
   };
 
   /** Returns each replica's delay, this node first, or undefined if the local replica did not reply. */
-  #delays(homes: readonly string[], arrivals: ReadonlyMap<string, number>): NodeDelay[] | undefined {
+  #delays(replicas: readonly string[], arrivals: ReadonlyMap<string, number>): NodeDelay[] | undefined {
     const { self, links } = this.#deps.context;
     if (!arrivals.has(self.node)) return undefined;
-    const others = homes.filter((id) => id !== self.node);
+    const others = replicas.filter((id) => id !== self.node);
     return [self.node, ...others].map((node) => {
       const totalMs = arrivals.get(node);
       if (totalMs === undefined) return { node, there: Infinity, back: 0 };

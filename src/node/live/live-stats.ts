@@ -41,9 +41,9 @@ export class LiveStatsCollector implements LiveSource {
   #sequence = 0;
   #conflictsBefore = 0;
 
-  constructor(parts: LiveStatsDeps) {
-    const { context, share } = parts;
-    this.#deps = parts;
+  constructor(deps: LiveStatsDeps) {
+    const { context, share } = deps;
+    this.#deps = deps;
     this.#counterfactuals = new CounterfactualSampler({
       context,
       share,
@@ -90,7 +90,7 @@ export class LiveStatsCollector implements LiveSource {
 
   /** Records a completed request. */
   answered(pending: PendingRequest, reply: Reply): void {
-    const { operation, level, startedMs, homes } = pending;
+    const { operation, level, startedMs, replicas } = pending;
     const { origin } = pending.source;
     if (isInternalUserRequest(pending.request, origin)) return;
     const { clock, self } = this.#deps.context;
@@ -99,15 +99,15 @@ export class LiveStatsCollector implements LiveSource {
       this.#requests.add(operation, level, reply, (clock.monotonicMs() - startedMs) / 1_000, origin === 'client');
     // A forwarded request is sampled by the node that coordinated it.
     const isCoordinator =
-      reply.kind === 'mutated' ? reply.receipt.coordinator === self.node : homes.includes(self.node);
+      reply.kind === 'mutated' ? reply.receipt.coordinator === self.node : replicas.includes(self.node);
     if (origin !== 'self' && isCoordinator) this.#counterfactuals.answered(pending, reply);
   }
 
   /** Counts a read at consistency level ONE that was served synchronously from this node's cache. */
-  readLocally(key: string, homes: readonly string[], reply: ValueReply): void {
+  readLocally(key: string, replicas: readonly string[], reply: ValueReply): void {
     this.#requests.add('get', 'ONE', reply, reply.serverMicros / 1_000_000, true);
     this.#requests.events.ONE.coordinatedReads += 1;
-    this.#counterfactuals.readLocally(key, homes, reply);
+    this.#counterfactuals.readLocally(key, replicas, reply);
   }
 
   /** Records a request that was rejected before it was executed. */
@@ -166,7 +166,7 @@ export class LiveStatsCollector implements LiveSource {
     this.#conflictsBefore = state.repair.conflicts;
   }
 
-  #sample(seconds: number, { ready, inFlightRequests, stand, peers, repair }: NodeState): LiveSample {
+  #sample(seconds: number, { ready, inFlightRequests, policyState, peers, repair }: NodeState): LiveSample {
     const { cluster, share, context } = this.#deps;
     const { clock, self } = context;
     const { comparing, progress, comparisons, mended, hintsDelivered, conflicts, conflictsKept } = repair;
@@ -181,7 +181,7 @@ export class LiveStatsCollector implements LiveSource {
       uptimeSeconds: (nowMs - this.#startedMs) / 1_000,
       ready,
       inFlightRequests,
-      policy: { ...stand, defaultLevel: defaultLevel(stand.policy) },
+      policy: { ...policyState, defaultLevel: defaultLevel(policyState.policy) },
       levels: this.#requests.second(seconds),
       ...this.#counterfactuals.log.sample(share, nowMs),
       links: peers.map(({ id, verdict, phi, heardMsAgo, roundTripMs, clockOffsetMs, queuedBytes }) => {

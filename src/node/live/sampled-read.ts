@@ -15,7 +15,7 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface ReadToSample {
   readonly key: string;
-  readonly homes: readonly string[];
+  readonly replicas: readonly string[];
   /** Writes of the key that this node has acknowledged. */
   readonly acknowledged: readonly AcknowledgedWrite[];
   /** Called when a peer reports the replica latencies of its last sampled write. */
@@ -42,7 +42,7 @@ export class SampledRead implements ReplySink {
     const { self, clock } = context;
     this.#context = context;
     this.#key = sample.key;
-    this.#others = sample.homes.filter((id) => id !== self.node);
+    this.#others = sample.replicas.filter((id) => id !== self.node);
     this.#onTimed = sample.onTimed;
     this.#onDone = onDone;
     this.#startedMs = clock.monotonicMs();
@@ -50,7 +50,7 @@ export class SampledRead implements ReplySink {
     this.#outstanding = 2 + this.#others.length * 2;
     this.read = new CounterfactualRead({
       self: self.node,
-      homes: sample.homes,
+      replicas: sample.replicas,
       begunAt: clock.physicalMicros(),
     });
     this.read.onAcknowledged(self.node, sample.acknowledged);

@@ -1,4 +1,7 @@
-/** Encodes a batch as the payload of a write-ahead log entry, in replay order: frames, records, metadata entries. An optional summary delta follows, which releases before 0.3.0 neither read nor write. */
+/**
+ * Encodes a batch as the payload of a write-ahead log entry, in replay order: frames, records, metadata entries. An
+ * optional summary delta follows, which releases before 0.3.0 neither read nor write.
+ */
 import { type PayloadReader, type PayloadWriter } from '../../core/log/payload.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import { METADATA_SPACES, type MetadataChange, type StoreBatch, type StoreChange } from '../../ports/store.js';
@@ -6,13 +9,13 @@ import { METADATA_SPACES, type MetadataChange, type StoreBatch, type StoreChange
 export interface LoggedBatch {
   readonly frames: readonly Uint8Array[];
   readonly records: readonly StoreChange[];
-  readonly notes: readonly MetadataChange[];
+  readonly metadata: readonly MetadataChange[];
   readonly summaryDelta: Uint8Array | undefined;
 }
 
 export function writeBatch(
   to: PayloadWriter,
-  { frames = [], records, notes, summary }: StoreBatch,
+  { frames = [], records, metadata, summary }: StoreBatch,
   codec: RecordCodec,
 ): void {
   to.count(frames.length);
@@ -22,8 +25,8 @@ export function writeBatch(
     to.text(key);
     to.blob(record === null ? null : codec.encode(record));
   }
-  to.count(notes.length);
-  for (const { space, name, bytes } of notes) {
+  to.count(metadata.length);
+  for (const { space, name, bytes } of metadata) {
     to.count(METADATA_SPACES.indexOf(space));
     to.text(name);
     to.blob(bytes);
@@ -38,13 +41,13 @@ export function readBatch(from: PayloadReader, codec: RecordCodec): LoggedBatch 
     const bytes = from.blob();
     return { key, record: bytes === null ? null : codec.decode(bytes) };
   });
-  const notes = listOf(from, () => {
+  const metadata = listOf(from, () => {
     const space = METADATA_SPACES[from.count()]!;
     const name = from.text();
     // Copy the bytes, because a view would keep the whole segment in memory.
     return { space, name, bytes: from.blob()?.slice() ?? null };
   });
-  return { frames, records, notes, summaryDelta: from.hasMore ? from.blob()!.slice() : undefined };
+  return { frames, records, metadata, summaryDelta: from.hasMore ? from.blob()!.slice() : undefined };
 }
 
 function listOf<T>(from: PayloadReader, read: () => T): T[] {

@@ -81,7 +81,8 @@ export class Checkpoints {
     this.#timer = undefined;
     this.#isRunning = true;
     const checkpoint = { id: log.id, position: log.durable };
-    // The flushed records may be newer than the position. The summary must not be, because replay adds the later deltas.
+    // The flushed records may be newer than the position. The summary must not be, because replay adds the later
+    // deltas.
     const summary = this.#options.summary.takeUpdate();
     const marked: Done = (error) => {
       if (error !== null) return onEnd(error);
@@ -99,7 +100,7 @@ export class Checkpoints {
   /** Writes the journals, then the checkpoint entry that makes them valid. */
   #commit(checkpoint: Checkpoint, summary: JournalUpdate, done: Done): void {
     const filter = this.#options.filter.takeUpdate();
-    const entry = checkpointNote({ ...checkpoint, filter: filter.extent, summary: summary.extent });
+    const entry = checkpointEntry({ ...checkpoint, filter: filter.extent, summary: summary.extent });
     this.flush(
       commitSlices([...filter.chunks, ...summary.chunks], [entry, ...filter.deletions, ...summary.deletions]),
       done,
@@ -126,7 +127,7 @@ export class Checkpoints {
       return this.#flushNext();
     }
     const { store, pending, filter, log } = this.#options;
-    store.write({ ...slice, notes: [...slice.notes, flushedNote(log.durable)] }, (error) => {
+    store.write({ ...slice, metadata: [...slice.metadata, flushedEntry(log.durable)] }, (error) => {
       filter.flushed(slice);
       if (error === null) pending.written(slice);
       else this.#failure = error;
@@ -138,26 +139,26 @@ export class Checkpoints {
 
 /** Yields the chunks in small batches. The final batch also holds `last`. */
 function* commitSlices(chunks: MetadataChange[], last: readonly MetadataChange[]): Slices {
-  while (chunks.length > CHUNKS_PER_WRITE) yield { records: [], notes: chunks.splice(0, CHUNKS_PER_WRITE) };
-  yield { records: [], notes: [...chunks, ...last] };
+  while (chunks.length > CHUNKS_PER_WRITE) yield { records: [], metadata: chunks.splice(0, CHUNKS_PER_WRITE) };
+  yield { records: [], metadata: [...chunks, ...last] };
 }
 
 const CHECKPOINT = 'checkpoint';
 /** Names the entry with the highest WAL position whose changes may be in the backing store. */
 export const FLUSHED = 'flushed';
 
-export function flushedNote(position: number): MetadataChange {
+export function flushedEntry(position: number): MetadataChange {
   return { space: 'log', name: FLUSHED, bytes: new TextEncoder().encode(String(position)) };
 }
 
-export function flushedFrom(note: Uint8Array): number {
-  return Number(new TextDecoder().decode(note));
+export function flushedFrom(entry: Uint8Array): number {
+  return Number(new TextDecoder().decode(entry));
 }
 
-export function checkpointNote(checkpoint: StoredCheckpoint): MetadataChange {
+export function checkpointEntry(checkpoint: StoredCheckpoint): MetadataChange {
   return { space: 'log', name: CHECKPOINT, bytes: new TextEncoder().encode(JSON.stringify(checkpoint)) };
 }
 
-export function checkpointFrom(note: Uint8Array): StoredCheckpoint {
-  return JSON.parse(new TextDecoder().decode(note)) as StoredCheckpoint;
+export function checkpointFrom(entry: Uint8Array): StoredCheckpoint {
+  return JSON.parse(new TextDecoder().decode(entry)) as StoredCheckpoint;
 }

@@ -4,7 +4,7 @@ import type { Log } from '../../ports/log.js';
 import type { Store } from '../../ports/store.js';
 import type { WalDisk } from '../../ports/wal-disk.js';
 import type { LoggedBatch } from './batch-codec.js';
-import { checkpointNote, FLUSHED, flushedFrom, flushedNote, type StoredCheckpoint } from './checkpoints.js';
+import { checkpointEntry, FLUSHED, flushedFrom, flushedEntry, type StoredCheckpoint } from './checkpoints.js';
 import { Journal } from './journal.js';
 import { KeyFilter } from './key-filter.js';
 
@@ -34,12 +34,12 @@ export function loadDerivedState(
   const { store } = options;
   const { id, position } = checkpoint;
   const end = position + batches.length;
-  store.notes('log', FLUSHED, '', 1, (error, [note]) => {
+  store.metadata('log', FLUSHED, '', 1, (error, [entry]) => {
     if (error !== null) return done(error);
-    if (note === undefined || flushedFrom(note.bytes) <= end) return load(options, checkpoint, batches, done);
+    if (entry === undefined || flushedFrom(entry.bytes) <= end) return load(options, checkpoint, batches, done);
     // The WAL has lost entries whose records were already flushed, so nothing accounts for those records. Discard the
     // saved state on disk too, before new entries take the lost positions.
-    store.write({ records: [], notes: [checkpointNote({ id, position }), flushedNote(end)] }, (failure) => {
+    store.write({ records: [], metadata: [checkpointEntry({ id, position }), flushedEntry(end)] }, (failure) => {
       if (failure === null) load(options, { id, position }, batches, done);
       else done(failure);
     });

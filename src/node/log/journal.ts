@@ -63,10 +63,10 @@ export class Journal {
   load(store: Store, extent: JournalExtent | undefined, done: Done<Uint8Array[] | undefined>): void {
     const found = new Map<string, Uint8Array>();
     const read = (after: string): void =>
-      store.notes('log', this.prefix, after, CHUNKS_PER_READ, (error, notes) => {
+      store.metadata('log', this.prefix, after, CHUNKS_PER_READ, (error, metadata) => {
         if (error !== null) return done(error, undefined);
-        for (const { name, bytes } of notes) found.set(name, bytes);
-        if (notes.length === CHUNKS_PER_READ) return read(notes.at(-1)!.name);
+        for (const { name, bytes } of metadata) found.set(name, bytes);
+        if (metadata.length === CHUNKS_PER_READ) return read(metadata.at(-1)!.name);
         for (const name of found.keys()) this.#obsolete.add(name);
         done(null, extent && this.#restore(found, extent));
       });

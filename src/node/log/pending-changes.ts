@@ -24,7 +24,7 @@ import type { Unflushed } from './range-overlay.js';
  */
 const SLICE_CHANGES = 2_048;
 /** Metadata entries need no decoding and most are tiny, so more of them share one disk sync. */
-const SLICE_NOTES = 8_192;
+const SLICE_METADATA_ENTRIES = 8_192;
 const SLICE_BYTES = 4 * 1024 * 1024;
 
 /** Maximum keys sorted in one event loop iteration, which takes about two milliseconds. */
@@ -51,7 +51,7 @@ export class PendingChanges {
   /** The oldest set of unflushed records. It is the same object as `#newest` unless a checkpoint is running. */
   #oldest: Generation;
   #newest: Generation;
-  readonly #notes = new Map(METADATA_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
+  readonly #metadata = new Map(METADATA_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
   /**
    * Keys whose creation or deletion may not be flushed yet. They must be flushed before `Store.scan` can page through
    * the backing store.
@@ -69,10 +69,10 @@ export class PendingChanges {
     this.#oldest = this.#newest = this.#generation();
   }
 
-  add({ frames = [], records, notes }: StoreBatch): void {
+  add({ frames = [], records, metadata }: StoreBatch): void {
     for (const { changes } of frames) for (const change of changes) this.#addRecord(change);
     for (const change of records) this.#addRecord(change);
-    for (const { space, name, bytes } of notes) this.#notes.get(space)!.set(name, bytes);
+    for (const { space, name, bytes } of metadata) this.#metadata.get(space)!.set(name, bytes);
   }
 
   /** Returns the key's pending record, null if the record was removed, or undefined if no change is pending. */
@@ -119,7 +119,7 @@ export class PendingChanges {
     yield* this.#recordsOf(sortedFirst(large, records.keys()), Infinity);
     yield* this.#recordsOf(removed, Infinity);
     this.#oldest = this.#newest;
-    for (const space of METADATA_SPACES) yield* this.notesOf(space);
+    for (const space of METADATA_SPACES) yield* this.metadataOf(space);
   }
 
   /** Yields the unflushed changes that may create or delete a key. Overwrites of existing values are left out. */
@@ -140,23 +140,23 @@ export class PendingChanges {
     return this.#recordsOf(due, due.length);
   }
 
-  *notesOf(space: MetadataSpace): Slices {
-    const pending = this.#notes.get(space)!;
+  *metadataOf(space: MetadataSpace): Slices {
+    const pending = this.#metadata.get(space)!;
     const changeOf = (name: string): MetadataChange => ({ space, name, bytes: pending.get(name)! });
-    for (const notes of inSlices(
+    for (const metadata of inSlices(
       pending.keys(),
       pending.size,
       changeOf,
       ({ bytes }) => bytes?.length ?? 0,
-      SLICE_NOTES,
+      SLICE_METADATA_ENTRIES,
     ))
-      yield { records: [], notes };
+      yield { records: [], metadata };
   }
 
   /** Removes the metadata entries of a flushed batch from memory, unless they have changed again in the meantime. */
-  written({ notes }: StoreBatch): void {
-    for (const { space, name, bytes } of notes) {
-      const pending = this.#notes.get(space)!;
+  written({ metadata }: StoreBatch): void {
+    for (const { space, name, bytes } of metadata) {
+      const pending = this.#metadata.get(space)!;
       if (pending.get(name) === bytes) pending.delete(name);
     }
   }
@@ -196,7 +196,7 @@ export class PendingChanges {
       return record === undefined ? undefined : { key, record };
     };
     for (const records of inSlices(keys, count, changeOf, ({ record }) => record?.state?.size ?? 0))
-      yield { records, notes: [] };
+      yield { records, metadata: [] };
   }
 }
 

@@ -9,7 +9,7 @@ import type { Random } from '../../ports/random.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import type { FrameReplay, Store } from '../../ports/store.js';
 import { readBatch, type LoggedBatch } from './batch-codec.js';
-import { checkpointFrom, checkpointNote, type StoredCheckpoint } from './checkpoints.js';
+import { checkpointFrom, checkpointEntry, type StoredCheckpoint } from './checkpoints.js';
 import { loadDerivedState } from './derived-state.js';
 import { WalStore, type WalStoreDeps } from './wal-store.js';
 import { PendingChanges } from './pending-changes.js';
@@ -57,9 +57,9 @@ function findCheckpoint(
   { store, disk, random, log }: WalStoreOptions,
   done: (found: StoredCheckpoint | Error) => void,
 ): void {
-  store.notes('log', '', '', 1, (error, [note]) => {
+  store.metadata('log', '', '', 1, (error, [entry]) => {
     if (error !== null) return done(error);
-    if (note !== undefined) return done(checkpointFrom(note.bytes));
+    if (entry !== undefined) return done(checkpointFrom(entry.bytes));
     if (disk.segments.length > 0)
       return done(new Error('corruption: a write-ahead log exists, but the store has no checkpoint for it'));
     store.scan('', 1, (failure, { entries }) => {
@@ -67,7 +67,7 @@ function findCheckpoint(
       const first = { id: random.hex64(), position: 0 };
       if (entries.length > 0)
         log.info({ log: first.id }, 'Upgrading a store from an earlier version: adding a write-ahead log');
-      store.write({ records: [], notes: [checkpointNote(first)] }, (refused) => done(refused ?? first));
+      store.write({ records: [], metadata: [checkpointEntry(first)] }, (refused) => done(refused ?? first));
     });
   });
 }
@@ -91,9 +91,9 @@ function replay(
       const changed = pending.record(key);
       return changed === undefined ? behind.get(key) : (changed ?? undefined);
     };
-    for (const { records: changed, notes, frames: ofBatch } of batches) {
-      for (const bytes of ofBatch) pending.add({ records: frames!.replay(bytes, recordOf), notes: [] });
-      pending.add({ records: changed, notes });
+    for (const { records: changed, metadata, frames: ofBatch } of batches) {
+      for (const bytes of ofBatch) pending.add({ records: frames!.replay(bytes, recordOf), metadata: [] });
+      pending.add({ records: changed, metadata });
     }
     done(pending);
   });

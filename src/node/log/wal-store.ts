@@ -68,15 +68,15 @@ export class WalStore implements LoggedStore {
   /** Set while the store is closing. Called after each write or checkpoint. */
   #onEnd: (() => void) | undefined;
 
-  constructor(parts: WalStoreDeps) {
-    this.#deps = parts;
-    this.#checkpoints = new Checkpoints({ ...parts, onEnd: (error) => this.#checkpointEnded(error) });
-    parts.filter.start(() => this.#checkpoints.changed());
+  constructor(deps: WalStoreDeps) {
+    this.#deps = deps;
+    this.#checkpoints = new Checkpoints({ ...deps, onEnd: (error) => this.#checkpointEnded(error) });
+    deps.filter.start(() => this.#checkpoints.changed());
     this.#checkpoints.changed();
   }
 
   /** False if the WAL had a torn or truncated end at startup, so entries may have been lost. */
-  get isWhole(): boolean {
+  get isIntact(): boolean {
     return !this.#deps.log.wasTorn;
   }
 
@@ -126,7 +126,7 @@ export class WalStore implements LoggedStore {
     });
   }
 
-  notes(
+  metadata(
     space: MetadataSpace,
     prefix: string,
     after: string,
@@ -134,7 +134,7 @@ export class WalStore implements LoggedStore {
     done: Done<readonly MetadataEntry[]>,
   ): void {
     const { store, pending } = this.#deps;
-    this.#afterFlush(pending.notesOf(space), done, [], () => store.notes(space, prefix, after, limit, done));
+    this.#afterFlush(pending.metadataOf(space), done, [], () => store.metadata(space, prefix, after, limit, done));
   }
 
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
@@ -167,7 +167,7 @@ export class WalStore implements LoggedStore {
   }
 
   #writeNext(): void {
-    if (this.#isWriting || (this.#failure === undefined && !this.#deps.log.hasRoom)) return;
+    if (this.#isWriting || (this.#failure === undefined && !this.#deps.log.hasCapacity)) return;
     const next = this.#waiting.shift();
     if (next === undefined) return;
     this.#isWriting = true;

@@ -109,7 +109,7 @@ export class WriteAheadLog {
   }
 
   /** False if all segments are full, so the next append must wait for {@link release}. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#at < this.#segmentBytes || this.#free.length > 0 || this.#full.length + 1 < SEGMENTS_MAX;
   }
 

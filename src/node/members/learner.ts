@@ -46,7 +46,7 @@ const REQUEST_SIZES = { nodesPerAsk: 1_024, leavesPerList: 64, keysPerList: 2_04
 export interface SyncTask {
   readonly peer: string;
   /** Selects the key ranges to synchronize. */
-  readonly isMeant: (arc: Arc) => boolean;
+  readonly isSelected: (arc: Arc) => boolean;
   /**
    * The synchronization mode:
    * - `latest`: fetch the peer's newer records and keep the local promises.
@@ -98,8 +98,8 @@ export class Learner {
    */
   #settled = { epoch: 0, keys: new Set<string>() };
 
-  constructor(parts: LearnerDeps) {
-    this.#deps = parts;
+  constructor(deps: LearnerDeps) {
+    this.#deps = deps;
   }
 
   /** Number of concurrent fetches, chosen so that records of average size fill at most half of a link's queue. */
@@ -130,38 +130,39 @@ export class Learner {
   }
 
   /** Runs a synchronization task. `done` receives true if every key was synchronized. */
-  learn(lesson: SyncTask, done: (whole: boolean) => void): void {
+  learn(task: SyncTask, done: (isComplete: boolean) => void): void {
     this.#isRepeatPass = false;
     this.#stream = this.#comparison = undefined;
     this.#taskEpoch = this.#deps.epoch();
     if (!this.#deps.trees.forest.isComplete) return done(false);
-    if (lesson.until === 'given') return this.#compare(lesson, done);
-    if (lesson.until === 'copied') return this.#copy(lesson, done);
-    if (lesson.until !== 'settled') return this.#learnOnce(lesson, done);
+    if (task.until === 'given') return this.#compare(task, done);
+    if (task.until === 'copied') return this.#copy(task, done);
+    if (task.until !== 'settled') return this.#learnOnce(task, done);
     // Copy in bulk first, so that few keys are left to confirm with a majority, which delays client requests
     // (docs/protocol.md rule 18h).
-    this.#copy(lesson, (isWhole) => {
-      if (isWhole) this.#learnOnce(lesson, done);
+    this.#copy(task, (isComplete) => {
+      if (isComplete) this.#learnOnce(task, done);
       else done(false);
     });
   }
 
   /** Streams the ranges that are mostly missing, then fetches the remaining newer records by comparing Merkle trees. */
-  #copy(task: SyncTask, done: (whole: boolean) => void): void {
+  #copy(task: SyncTask, done: (isComplete: boolean) => void): void {
     const epoch = this.#deps.epoch();
     // Skip ranges copied in this membership epoch or the previous one: a rebalance copies keys in one epoch and
     // confirms them with a majority in the next.
-    const isMeant = (arc: Arc): boolean => task.isMeant(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
-    const groups = this.#deps.trees.forest.groupsOf(isMeant);
-    const copy: SyncTask = { peer: task.peer, isMeant, until: 'copied' };
+    const isSelected = (arc: Arc): boolean =>
+      task.isSelected(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
+    const groups = this.#deps.trees.forest.groupsOf(isSelected);
+    const copy: SyncTask = { peer: task.peer, isSelected, until: 'copied' };
     const pass = (takenBefore: number): void => {
       const began = this.learnt;
-      this.#compare(copy, (isWhole) => {
+      this.#compare(copy, (isComplete) => {
         const taken = this.learnt - began;
         this.#isRepeatPass = groups.length > 0;
-        if (isWhole && taken >= REPEAT_COPY_THRESHOLD && taken < takenBefore / 2) return pass(taken);
-        if (isWhole) for (const group of groups) this.#copied.set(group, epoch);
-        done(isWhole);
+        if (isComplete && taken >= REPEAT_COPY_THRESHOLD && taken < takenBefore / 2) return pass(taken);
+        if (isComplete) for (const group of groups) this.#copied.set(group, epoch);
+        done(isComplete);
       });
     };
     this.#streamMissing(copy, groups, (isComplete) => (isComplete ? pass(Infinity) : done(false)));
@@ -198,9 +199,9 @@ export class Learner {
    * The floor and the promises apply wherever this node may be a voter: once the epoch has changed, and outside the
    * task's ranges. A peer in another epoch can send such keys, because it assigns other keys to the same replica sets.
    */
-  #copyRule({ isMeant }: SyncTask, key: string): MergeRule {
+  #copyRule({ isSelected }: SyncTask, key: string): MergeRule {
     return (before, record, floor) => {
-      const isLearner = this.#deps.epoch() === this.#taskEpoch && isMeant(this.#deps.ring.arcOf(key));
+      const isLearner = this.#deps.epoch() === this.#taskEpoch && isSelected(this.#deps.ring.arcOf(key));
       return (isLearner ? mergeForCopy : mergeForCatchUp)(before, record, floor);
     };
   }
@@ -211,15 +212,15 @@ export class Learner {
     this.#deps.context.replica.learn(key, (before, floor) => rule(before, record, floor), done);
   }
 
-  #learnOnce(lesson: SyncTask, done: (whole: boolean) => void): void {
-    const own = lesson.until === 'latest' ? [] : this.#ownAhead(lesson);
-    this.#syncKeys(lesson, own, (isWhole) => {
-      if (isWhole) this.#learnAhead(lesson, '', done);
+  #learnOnce(task: SyncTask, done: (isComplete: boolean) => void): void {
+    const own = task.until === 'latest' ? [] : this.#ownAhead(task);
+    this.#syncKeys(task, own, (isComplete) => {
+      if (isComplete) this.#learnAhead(task, '', done);
       else done(false);
     });
   }
 
-  #ownAhead(lesson: SyncTask): string[] {
+  #ownAhead(task: SyncTask): string[] {
     const { trees } = this.#deps;
     const keys: string[] = [];
     for (let after = '', more = true; more; after = keys.at(-1) ?? '') {
@@ -227,68 +228,68 @@ export class Learner {
       keys.push(...page.keys);
       more = page.more;
     }
-    return this.#selectedKeys(lesson, keys);
+    return this.#selectedKeys(task, keys);
   }
 
-  #learnAhead(lesson: SyncTask, after: string, done: (whole: boolean) => void): void {
+  #learnAhead(task: SyncTask, after: string, done: (isComplete: boolean) => void): void {
     const { context } = this.#deps;
     // Capture this membership epoch's set of majority-confirmed keys. Keys are added to it only after the peer replies
     // that it is in the same epoch.
     this.forgetEarlier();
-    const settled = lesson.until === 'settled' ? this.#settled.keys : undefined;
-    requestFromPeer(context, lesson.peer, { kind: 'ahead', after, epoch: this.#deps.epoch() }, 'ahead', (reply) => {
+    const settled = task.until === 'settled' ? this.#settled.keys : undefined;
+    requestFromPeer(context, task.peer, { kind: 'ahead', after, epoch: this.#deps.epoch() }, 'ahead', (reply) => {
       if (reply === undefined) return done(false);
       context.replica.raiseFloor(reply.floor);
-      this.#syncKeys(lesson, this.#selectedKeys(lesson, reply.keys), (isWhole) => {
-        if (!isWhole) done(false);
-        else if (reply.more) this.#learnAhead(lesson, reply.keys.at(-1)!, done);
-        else this.#compare(lesson, done, settled);
+      this.#syncKeys(task, this.#selectedKeys(task, reply.keys), (isComplete) => {
+        if (!isComplete) done(false);
+        else if (reply.more) this.#learnAhead(task, reply.keys.at(-1)!, done);
+        else this.#compare(task, done, settled);
       });
     });
   }
 
-  #selectedKeys({ isMeant }: SyncTask, keys: readonly string[]): string[] {
-    return keys.filter((key) => isMeant(this.#deps.ring.arcOf(key)));
+  #selectedKeys({ isSelected }: SyncTask, keys: readonly string[]): string[] {
+    return keys.filter((key) => isSelected(this.#deps.ring.arcOf(key)));
   }
 
   /**
    * Synchronizes the keys whose records differ from the peer's. `settled` holds the keys already done: they are
    * skipped, and newly fetched keys are added.
    */
-  #compare(lesson: SyncTask, done: (whole: boolean) => void, settled?: Set<string>): void {
+  #compare(task: SyncTask, done: (isComplete: boolean) => void, settled?: Set<string>): void {
     const { context, trees } = this.#deps;
     const repairOf =
       ({ key }: KeyBallot): RepairAction =>
-      (mended) => {
-        if (settled?.has(key) === true) return mended(true);
-        this.#syncKey(lesson, key, (isTaken) => {
+      (repaired) => {
+        if (settled?.has(key) === true) return repaired(true);
+        this.#syncKey(task, key, (isTaken) => {
           if (isTaken && settled !== undefined && settled.size < SETTLED_KEPT_MAX) settled.add(key);
-          mended(isTaken);
+          repaired(isTaken);
         });
       };
-    const onlyPulls = lesson.until === 'latest' || lesson.until === 'copied';
+    const onlyPulls = task.until === 'latest' || task.until === 'copied';
     this.#comparison = new TreeComparison({
       context,
       trees,
-      peer: lesson.peer,
-      isMeant: lesson.isMeant,
+      peer: task.peer,
+      isSelected: task.isSelected,
       youngFrom: Infinity,
-      portions: REQUEST_SIZES,
-      atOnce: () => this.#concurrency,
+      pageSizes: REQUEST_SIZES,
+      concurrency: () => this.#concurrency,
       repairsOf: ({ push, pull }) => [...(onlyPulls ? [] : push), ...pull].map(repairOf),
       onEnd: done,
     });
     this.#comparison.begin();
   }
 
-  #syncKeys(lesson: SyncTask, keys: readonly string[], done: (whole: boolean) => void): void {
-    let isWhole = true;
+  #syncKeys(task: SyncTask, keys: readonly string[], done: (isComplete: boolean) => void): void {
+    let isAllCopied = true;
     const take = (key: string, next: () => void): void =>
-      this.#syncKey(lesson, key, (isTaken) => {
-        isWhole &&= isTaken;
+      this.#syncKey(task, key, (isTaken) => {
+        isAllCopied &&= isTaken;
         next();
       });
-    forEachLimited(keys, this.#concurrency, take, () => done(isWhole));
+    forEachLimited(keys, this.#concurrency, take, () => done(isAllCopied));
   }
 
   #handOff(peer: string, key: string, done: (isGiven: boolean) => void): void {

@@ -23,35 +23,35 @@ export interface LocalMembershipDeps {
 
 export class LocalMembership {
   readonly #deps: LocalMembershipDeps;
-  #seats: MembershipConfig;
+  #config: MembershipConfig;
   /** The newest configuration received. It takes effect once it is durable. */
   #newest: MembershipConfig;
 
-  constructor(parts: LocalMembershipDeps, seats: MembershipConfig) {
-    this.#deps = parts;
-    this.#seats = seats;
-    this.#newest = seats;
+  constructor(deps: LocalMembershipDeps, config: MembershipConfig) {
+    this.#deps = deps;
+    this.#config = config;
+    this.#newest = config;
   }
 
   get now(): MembershipConfig {
-    return this.#seats;
+    return this.#config;
   }
 
   /** Whether this node has been removed from the cluster. */
   get isRemoved(): boolean {
-    const { layout } = this.#seats;
+    const { layout } = this.#config;
     return layout !== null && layout.addresses[this.#deps.context.self.node] === undefined;
   }
 
   /** Whether an operator has declared this node's data lost. */
   get isLost(): boolean {
-    return lostIn(this.#seats).includes(this.#deps.context.self.node);
+    return lostIn(this.#config).includes(this.#deps.context.self.node);
   }
 
   /** Whether this node is a replica of any range. A joining node is not, so no quorum has depended on it yet. */
   get hasKeys(): boolean {
     const { ring, context } = this.#deps;
-    return ring.homeSets.some((homes) => homes.includes(context.self.node));
+    return ring.replicaSets.some((replicas) => replicas.includes(context.self.node));
   }
 
   /**
@@ -61,17 +61,17 @@ export class LocalMembership {
    */
   mustCatchUpOn(arc: Arc): boolean {
     const { node } = this.#deps.context.self;
-    const isCopied = this.#seats.learner === null && this.#deps.ring.isCopying;
+    const isCopied = this.#config.learner === null && this.#deps.ring.isCopying;
     return isCopied ? isVoterOrLeaving(arc, node) : keeps(arc, node);
   }
 
   /** Whether the configuration wrongly lists this voter as a learner, because of a request sent before a restart. */
-  isMistakenFor(seat: VoterId): boolean {
-    return hasStaleLearnerEntry(this.#seats, seat);
+  isWronglyLearner(voterId: VoterId): boolean {
+    return hasStaleLearnerEntry(this.#config, voterId);
   }
 
   mayVote(peer: string): boolean {
-    return this.#seats.learner?.node !== peer && this.#deps.context.links.doubt(peer) === undefined;
+    return this.#config.learner?.node !== peer && this.#deps.context.links.lossEvidence(peer) === undefined;
   }
 
   /**
@@ -79,18 +79,18 @@ export class LocalMembership {
    * @param isWritten - False skips persisting it, for use while the node may not yet write to its WAL.
    * @param done - Called once this or a newer configuration is in effect, with whether this one was new.
    */
-  adopt(seats: MembershipConfig, isWritten: boolean, done: (isNew: boolean) => void): void {
+  adopt(config: MembershipConfig, isWritten: boolean, done: (isNew: boolean) => void): void {
     const { context, heard } = this.#deps;
     const use = (): void => {
-      const isNew = seats.epoch > this.#seats.epoch;
-      if (isNew) this.#use(seats);
+      const isNew = config.epoch > this.#config.epoch;
+      if (isNew) this.#use(config);
       done(isNew);
     };
-    if (seats.epoch > this.#newest.epoch) {
-      this.#newest = seats;
-      heard.expect(this.#logsIn(seats));
+    if (config.epoch > this.#newest.epoch) {
+      this.#newest = config;
+      heard.expect(this.#logsIn(config));
     }
-    if (!isWritten || seats.epoch <= this.#seats.epoch) return use();
+    if (!isWritten || config.epoch <= this.#config.epoch) return use();
     this.write();
     context.replica.whenWritten(use);
   }
@@ -100,29 +100,29 @@ export class LocalMembership {
    * overwrites a newer one on disk.
    */
   write(): void {
-    this.#deps.context.replica.note(membershipConfigEntry(this.#newest));
+    this.#deps.context.replica.writeMetadata(membershipConfigEntry(this.#newest));
   }
 
-  #use(seats: MembershipConfig): void {
+  #use(config: MembershipConfig): void {
     const { context, ring, heard, onLayout } = this.#deps;
-    const { layout } = seats;
-    const lost = lostIn(seats);
-    const lostBefore = lostIn(this.#seats);
+    const { layout } = config;
+    const lost = lostIn(config);
+    const lostBefore = lostIn(this.#config);
     const given = lost.filter((node) => !lostBefore.includes(node));
-    const isMoved = JSON.stringify(layout) !== JSON.stringify(this.#seats.layout);
+    const isMoved = JSON.stringify(layout) !== JSON.stringify(this.#config.layout);
     const isOther = isMoved || lost.join() !== lostBefore.join();
-    const firstNew = this.#seats.epoch + 1;
-    this.#seats = seats;
+    const firstNew = this.#config.epoch + 1;
+    this.#config = config;
     if (given.length > 0)
       context.log.warn(
         { lost: given },
         'A removal has revoked the votes of these nodes, or an operator has declared their data lost',
       );
     if (isOther) ring.setMembership({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
-    if (isMoved && layout !== null) context.links.know(layout.addresses);
+    if (isMoved && layout !== null) context.links.setPeers(layout.addresses);
     context.links.newEpoch();
-    for (const [peer, log] of this.#logsIn(seats)) heard.replaced(peer, log, firstNew);
-    for (const peer of this.#peersIn(seats)) if (!this.mayVote(peer)) context.links.votes(peer, false);
+    for (const [peer, log] of this.#logsIn(config)) heard.replaced(peer, log, firstNew);
+    for (const peer of this.#peersIn(config)) if (!this.mayVote(peer)) context.links.votes(peer, false);
     if (isOther) onLayout();
   }
 
@@ -138,10 +138,10 @@ export class LocalMembership {
   }
 
   /** Returns the WAL ID of each peer whose original WAL has been or is being replaced. */
-  #logsIn(seats: MembershipConfig): Map<string, string> {
+  #logsIn(config: MembershipConfig): Map<string, string> {
     const logs = new Map<string, string>();
-    for (const peer of this.#peersIn(seats)) {
-      const log = seats.learner?.node === peer ? seats.learner.log : seats.logs[peer];
+    for (const peer of this.#peersIn(config)) {
+      const log = config.learner?.node === peer ? config.learner.log : config.logs[peer];
       if (log !== undefined) logs.set(peer, log);
     }
     return logs;

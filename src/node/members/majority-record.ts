@@ -25,22 +25,22 @@ const ROUNDS_MAX = 3;
  * cannot agree yet.
  */
 export function majorityRecord(
-  parts: MajorityRecordDeps,
+  deps: MajorityRecordDeps,
   key: string,
   done: (record: TransferredRecord | undefined) => void,
   rounds = ROUNDS_MAX,
 ): void {
-  const { context, ring, keyRepair, epoch } = parts;
-  const homes = ring.homeReplicas(key);
+  const { context, ring, keyRepair, epoch } = deps;
+  const replicas = ring.replicasOf(key);
   context.replica.durable(key, ({ promised, accepted, state, maxOpTime }) => {
-    const others = homes.filter((home) => home !== context.self.node && context.links.canSend(home));
+    const others = replicas.filter((replica) => replica !== context.self.node && context.links.canSend(replica));
     const agreeing: Inspection[] = [];
     // A key with no record never counts as agreed. For such a key, the consensus round below writes a tombstone that
     // the replicas can agree on.
-    const isSettledHere = !isNone(accepted) && sameBallot(promised, accepted);
+    const isSettledLocally = !isNone(accepted) && sameBallot(promised, accepted);
     let isDone = false;
     const judge = (haveAllAnswered: boolean): void => {
-      const isSettled = isSettledHere && agreeing.length + 1 >= majority(homes.length);
+      const isSettled = isSettledLocally && agreeing.length + 1 >= majority(replicas.length);
       if (isDone || (!isSettled && !haveAllAnswered)) return;
       isDone = true;
       if (isSettled)
@@ -51,7 +51,7 @@ export function majorityRecord(
         // Use the consensus round's result without comparing the replicas again, because newer writes may already have
         // made them differ.
         if (record !== undefined && epoch() === began) done(record);
-        else majorityRecord(parts, key, done, rounds - 1);
+        else majorityRecord(deps, key, done, rounds - 1);
       });
     };
     const inspect = (peer: string, next: () => void): void =>
@@ -62,6 +62,6 @@ export function majorityRecord(
         judge(false);
         next();
       });
-    forEachLimited(isSettledHere ? others : [], Infinity, inspect, () => judge(true));
+    forEachLimited(isSettledLocally ? others : [], Infinity, inspect, () => judge(true));
   });
 }

@@ -14,7 +14,7 @@ import type { MembershipRegister } from './membership-register.js';
 interface MemberChangesDeps {
   /** The cluster's initial layout. */
   readonly cluster: Omit<Layout, 'goal' | 'move'>;
-  readonly members: Pick<MemberLifecycle, 'votes' | 'standing' | 'seats' | 'seat' | 'adopt'>;
+  readonly members: Pick<MemberLifecycle, 'votes' | 'memberStatus' | 'config' | 'voterId' | 'adopt'>;
   readonly register: MembershipRegister;
   readonly context: CoordinatorContext;
 }
@@ -25,14 +25,14 @@ const JUMP_MAX = 2 ** 20;
 export class MemberChanges {
   readonly #deps: MemberChangesDeps;
 
-  constructor(parts: MemberChangesDeps) {
-    this.#deps = parts;
+  constructor(deps: MemberChangesDeps) {
+    this.#deps = deps;
   }
 
   get layout(): Layout {
     const { cluster, members } = this.#deps;
     const { nodes, replicas, addresses } = cluster;
-    return members.seats.layout ?? { nodes, replicas, addresses, goal: null, move: null };
+    return members.config.layout ?? { nodes, replicas, addresses, goal: null, move: null };
   }
 
   /**
@@ -42,35 +42,35 @@ export class MemberChanges {
   ask(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
     const { members, register, context } = this.#deps;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
-    if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.standing.reason });
+    if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.memberStatus.reason });
     const older = change.kind === 'zones' ? this.#nodesWithoutZoneSupport() : [];
     if (older.length > 0) {
       const reason = `zones need this release on every node: start or upgrade ${older.join(', ')}`;
       return done({ code: 'INVALID_ARGUMENT', reason });
     }
     let refused: RefusedChange | undefined;
-    const isHere = (node: string): boolean => node === context.self.node || context.links.reachable(node);
+    const isReachable = (node: string): boolean => node === context.self.node || context.links.reachable(node);
     // Unreachable nodes are removed before their keys are copied, which leaves fewer copies for a while. So that a
     // brief outage does not cause this, a node counts as reachable if it is reachable now or when the change is
     // applied.
-    const wereHere = this.layout.nodes.filter(isHere);
-    const answers = (node: string): boolean => wereHere.includes(node) || isHere(node);
-    const step = (seats: MembershipConfig): MembershipConfig | undefined => {
-      const next = withMembers(seats, this.layout, change, answers);
+    const reachableBefore = this.layout.nodes.filter(isReachable);
+    const answers = (node: string): boolean => reachableBefore.includes(node) || isReachable(node);
+    const step = (config: MembershipConfig): MembershipConfig | undefined => {
+      const next = withMembers(config, this.layout, change, answers);
       if (typeof next !== 'string') return next;
       refused = { code: 'INVALID_ARGUMENT', reason: next };
       return undefined;
     };
-    register.change(members.seats, step, (seats, error) => {
-      if (seats === undefined)
+    register.change(members.config, step, (config, error) => {
+      if (config === undefined)
         done(
           refused ??
             changeFailure(
               error,
-              this.layout.nodes.filter((node) => !isHere(node)),
+              this.layout.nodes.filter((node) => !isReachable(node)),
             ),
         );
-      else members.adopt(seats, () => done(undefined));
+      else members.adopt(config, () => done(undefined));
     });
   }
 
@@ -91,7 +91,7 @@ export class MemberChanges {
     const reason = this.#acceptLossProblem(lost);
     if (reason !== undefined) return done({ code: 'INVALID_ARGUMENT', reason });
     const jump = 1 + (Number.parseInt(context.random.hex64().slice(0, 8), 16) % JUMP_MAX);
-    members.adopt(withoutLost(members.seats, lost, members.seat, jump), () => done(undefined));
+    members.adopt(withoutLost(members.config, lost, members.voterId, jump), () => done(undefined));
   }
 
   /** Returns the reason to reject an accept-loss request, or undefined if it is valid. */
@@ -109,7 +109,7 @@ export class MemberChanges {
     const missing = others.filter((node) => !links.isUp(node) || !links.isVoter(node));
     if (missing.length > 0)
       return `these nodes are unreachable or not voting: ${missing.join(', ')}. Wait for them to recover, or declare them lost too`;
-    if (!members.votes && members.standing.phase !== 'in doubt') return members.standing.reason;
+    if (!members.votes && members.memberStatus.phase !== 'in doubt') return members.memberStatus.reason;
     if (!members.votes && others.length > 0)
       return `${self.node} may have lost data itself: send the request to a voting node`;
     if (hasMajoritiesWithout(this.layout, lost) && members.votes)
@@ -122,13 +122,13 @@ export class MemberChanges {
 function changeFailure(error: ErrorDetails | undefined, absent: readonly string[]): RefusedChange {
   if (error?.definite === false)
     return { code: 'OUTCOME_UNKNOWN', reason: 'no majority confirmed the membership change' };
-  const isOvertaken = error?.code === 'CONDITION_FAILED';
+  const lostRace = error?.code === 'CONDITION_FAILED';
   const hint =
     absent.length === 0
       ? ''
       : `. Start ${absent.join(', ')}, or see "fulcrum members --accept-loss" if their disks are lost`;
   return {
     code: 'UNAVAILABLE',
-    reason: isOvertaken ? 'a concurrent membership change was committed first' : `too few nodes have answered${hint}`,
+    reason: lostRace ? 'a concurrent membership change was committed first' : `too few nodes have answered${hint}`,
   };
 }

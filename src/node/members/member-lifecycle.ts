@@ -31,17 +31,17 @@ export interface MemberLifecycleDeps extends LocalMembershipDeps {
   /** This node's WAL position at startup. */
   readonly position: number;
   /** Whether the local startup checks found no sign of lost data. */
-  readonly isWhole: boolean;
+  readonly isWalIntact: boolean;
   readonly learner: Learner;
   readonly register: MembershipRegister;
   /** Called when this node becomes a voter. */
   readonly onVote: () => void;
   /** Called when the membership configuration changes, and when this node becomes a voter. */
-  readonly onSeats: () => void;
+  readonly onMembershipChange: () => void;
   /** Called once this node is decommissioned and a majority of the remaining nodes knows it. */
   readonly onRemoved: () => void;
   /** Called if this node is found to have lost data after it became a voter. The node must restart. */
-  readonly onDoubt: (doubt: string) => void;
+  readonly onDataLoss: (lossEvidence: string) => void;
 }
 
 type Asked<K> = Extract<RepairRequest, { readonly kind: K }>;
@@ -60,20 +60,20 @@ export class MemberLifecycle {
   readonly #membership: LocalMembership;
   #log: string;
   #phase: MemberPhase = 'asking';
-  #doubt = '';
+  #lossEvidence = '';
   #isBusy = false;
   readonly #roundRobin = new PeerRoundRobin();
   /** Whether this process, as a learner, has finished synchronizing with enough voters. */
-  #hasLearnt = false;
+  #hasSynced = false;
   #timer: Timer | undefined;
   #stopped = false;
 
-  constructor(parts: MemberLifecycleDeps) {
-    this.#deps = parts;
-    const { memory, isWhole, context } = parts;
-    this.#isTrusted = isWhole && memory.members !== undefined;
-    this.#membership = new LocalMembership(parts, memory.seats);
-    this.#reports = new PeerWalReports(parts);
+  constructor(deps: MemberLifecycleDeps) {
+    this.#deps = deps;
+    const { memory, isWalIntact, context } = deps;
+    this.#isTrusted = isWalIntact && memory.members !== undefined;
+    this.#membership = new LocalMembership(deps, memory.membershipConfig);
+    this.#reports = new PeerWalReports(deps);
     this.#log = memory.log ?? context.random.hex64();
   }
 
@@ -82,7 +82,7 @@ export class MemberLifecycle {
     const { context, memory } = this.#deps;
     this.#reports.begin();
     // Persist a new WAL ID before any peer sees it, so that it survives a crash.
-    if (memory.log === undefined) context.replica.note(walIdEntry(this.#log));
+    if (memory.log === undefined) context.replica.writeMetadata(walIdEntry(this.#log));
     context.replica.whenWritten(() => {
       if (this.#stopped) return;
       begin();
@@ -95,17 +95,17 @@ export class MemberLifecycle {
     this.#timer?.cancel();
   }
 
-  get seats(): MembershipConfig {
+  get config(): MembershipConfig {
     return this.#membership.now;
   }
 
-  get standing(): MemberStatus {
+  get memberStatus(): MemberStatus {
     const compared = this.#learnt.size + (this.#isBusy ? this.#deps.learner.progress : 0);
     const peers = this.#deps.ring.nodes.length - 1;
     const { remainingMs } = this.#deps.learner;
     return memberStatusOf(this.#phase, {
       silent: this.#reports.silent,
-      doubt: this.#doubt,
+      lossEvidence: this.#lossEvidence,
       compared,
       peers,
       remainingMs,
@@ -145,37 +145,42 @@ export class MemberLifecycle {
   }
 
   /** Handles a peer's voting status and membership configuration. Replies after adopting the configuration. */
-  onPeerStatus(from: string, { seats, votes }: Asked<'seats'>, done: Answer): void {
-    this.adopt(seats, () => {
+  onPeerStatus(from: string, { config, votes }: Asked<'membership'>, done: Answer): void {
+    this.adopt(config, () => {
       const { links } = this.#deps.context;
       // A voter stays a voter until it restarts, so ignore `votes: false`: from a known voter it can only be a delayed
       // message.
       if (votes) links.votes(from, this.#membership.mayVote(from));
-      done({ kind: 'seats', seats: this.seats, votes: this.votes, doubt: links.doubt(from) ?? '' });
+      done({
+        kind: 'membership',
+        config: this.config,
+        votes: this.votes,
+        lossEvidence: links.lossEvidence(from) ?? '',
+      });
     });
   }
 
   /** Handles a peer's request to become a learner or, once it has caught up, a voter. */
-  exchange({ seat, hasLearnt }: Asked<'exchange'>, done: Answer): void {
-    if (!this.votes) return done({ kind: 'declined', reason: `this node does not vote: ${this.standing.reason}` });
-    const step = (seats: MembershipConfig): MembershipConfig | undefined =>
-      hasLearnt ? withVoter(seats, seat) : withLearner(seats, seat);
-    this.#deps.register.change(this.seats, step, (seats) => {
-      if (seats === undefined)
+  exchange({ voterId, hasSynced }: Asked<'exchange'>, done: Answer): void {
+    if (!this.votes) return done({ kind: 'declined', reason: `this node does not vote: ${this.memberStatus.reason}` });
+    const step = (config: MembershipConfig): MembershipConfig | undefined =>
+      hasSynced ? withVoter(config, voterId) : withLearner(config, voterId);
+    this.#deps.register.change(this.config, step, (config) => {
+      if (config === undefined)
         return done({
           kind: 'declined',
           reason: 'the membership change conflicts with the current configuration, or no majority confirmed it',
         });
-      this.adopt(seats, () => done({ kind: 'seats', seats: this.seats, votes: this.votes, doubt: '' }));
+      this.adopt(config, () => done({ kind: 'membership', config: this.config, votes: this.votes, lossEvidence: '' }));
     });
   }
 
-  get seat(): VoterId {
+  get voterId(): VoterId {
     return { node: this.#deps.context.self.node, log: this.#log };
   }
 
-  get #isSeated(): boolean {
-    return isRecoveredVoter(this.seats, this.seat);
+  get #isRegisteredVoter(): boolean {
+    return isRecoveredVoter(this.config, this.voterId);
   }
 
   /**
@@ -190,26 +195,27 @@ export class MemberLifecycle {
   /** Advances the state machine, and polls until this node votes and all connected peers know its status. */
   #poll(): void {
     if (this.#stopped) return;
-    const { untold } = this.#reports;
-    const isSettled = this.votes && !this.#membership.isMistakenFor(this.seat);
-    for (const peer of untold) this.#exchangeStatus(peer);
+    const { uninformed } = this.#reports;
+    const isSettled = this.votes && !this.#membership.isWronglyLearner(this.voterId);
+    for (const peer of uninformed) this.#exchangeStatus(peer);
     if (!isSettled && !this.#isBusy) this.#advance();
     this.#timer?.cancel();
-    if (!isSettled || untold.length > 0) this.#timer = this.#deps.context.clock.setTimer(POLL_MS, () => this.#poll());
+    if (!isSettled || uninformed.length > 0)
+      this.#timer = this.#deps.context.clock.setTimer(POLL_MS, () => this.#poll());
   }
 
   #exchangeStatus(peer: string): void {
-    const [{ context }, { seats, votes }] = [this.#deps, this];
-    requestFromPeer(context, peer, { kind: 'seats', seats, votes }, 'seats', (reply) => {
+    const [{ context }, { config, votes }] = [this.#deps, this];
+    requestFromPeer(context, peer, { kind: 'membership', config, votes }, 'membership', (reply) => {
       if (reply === undefined || this.#stopped) return;
-      this.adopt(reply.seats, () => {
+      this.adopt(reply.config, () => {
         // Ignore a reply from an older epoch. The next poll queries the peer again.
-        if (reply.seats.epoch !== this.seats.epoch) return;
-        this.#reports.recordReport(peer, reply, seats === this.seats && votes === this.votes);
+        if (reply.config.epoch !== this.config.epoch) return;
+        this.#reports.recordReport(peer, reply, config === this.config && votes === this.votes);
         if (reply.votes) context.links.votes(peer, this.#membership.mayVote(peer));
         if (this.#membership.isRemoved) return this.#leave();
         if (!this.votes && !this.#isBusy) this.#advance();
-        else if (this.votes && reply.doubt !== '') this.#deps.onDoubt(reply.doubt);
+        else if (this.votes && reply.lossEvidence !== '') this.#deps.onDataLoss(reply.lossEvidence);
       });
     });
   }
@@ -223,34 +229,34 @@ export class MemberLifecycle {
       case 'in doubt':
         // If an operator has accepted this node's data loss, it votes with the data it has left (docs/protocol.md rule
         // 18i). Otherwise it asks to rejoin as a learner.
-        return this.#isSeated ? this.#vote() : this.#askForExchange(false);
+        return this.#isRegisteredVoter ? this.#vote() : this.#requestVoterReplacement(false);
       case 'learning':
-        if (isLearning(this.seats, this.seat)) return this.#learn(true);
+        if (isLearning(this.config, this.voterId)) return this.#learn(true);
         // The configuration lists this node as recovered. Unless this process did the recovery itself, the disk may be
         // an old copy taken before recovery finished, so verify the WAL with the peers again.
-        if (this.#isSeated) return this.#hasLearnt ? this.#vote() : this.#enter('asking');
+        if (this.#isRegisteredVoter) return this.#hasSynced ? this.#vote() : this.#enter('asking');
         // A delayed request, sent before this node restarted, registered it as a learner under an old WAL ID. Go back
         // and register again.
-        return this.#enter('in doubt', this.#doubt);
+        return this.#enter('in doubt', this.#lossEvidence);
       case 'voting':
-        return this.#askForExchange(true);
+        return this.#requestVoterReplacement(true);
     }
   }
 
   /** Decides from the peers' reports whether this node's WAL can be trusted (docs/protocol.md rules 2c to 2e). */
   #verifyWal(): void {
     const { context, memory, ring } = this.#deps;
-    const { silent, voters, isWaiting, spoken } = this.#reports;
-    const doubt = (this.#isSeated ? undefined : memory.doubt) ?? this.#reports.doubt;
-    if (isLearning(this.seats, this.seat))
-      return this.#enter('learning', memory.doubt ?? 'the node restarted before recovery had finished');
-    if (doubt !== undefined) return this.#replaceWalId(doubt);
-    if ((this.seats.logs[context.self.node] ?? this.#log) !== this.#log)
+    const { silent, voters, isWaiting, reporters } = this.#reports;
+    const lossEvidence = (this.#isRegisteredVoter ? undefined : memory.lossEvidence) ?? this.#reports.lossEvidence;
+    if (isLearning(this.config, this.voterId))
+      return this.#enter('learning', memory.lossEvidence ?? 'the node restarted before recovery had finished');
+    if (lossEvidence !== undefined) return this.#replaceWalId(lossEvidence);
+    if ((this.config.logs[context.self.node] ?? this.#log) !== this.#log)
       return this.#replaceWalId('the cluster has a different write-ahead log registered for the node');
-    if (!this.#membership.hasKeys && spoken.length > 0) return this.#enter('catching up');
+    if (!this.#membership.hasKeys && reporters.length > 0) return this.#enter('catching up');
     if (isWaiting) return;
     if (silent.length > 0) {
-      if (ring.hasMajorities(this.seat.node, voters))
+      if (ring.hasMajorities(this.voterId.node, voters))
         return this.#replaceWalId(`${silent.join(', ')} did not respond to verify the node's write-ahead log`);
       if (!this.#isTrusted) return;
       context.log.warn({ silent }, 'Some peers did not respond to verify the write-ahead log; trusting the local disk');
@@ -259,103 +265,108 @@ export class MemberLifecycle {
   }
 
   /**
-   * Fetches missing records from the next available peer. A node that is recovering from data loss (`isExchange`)
+   * Fetches missing records from the next available peer. A node that is recovering from data loss (`isReplacement`)
    * fetches only from voters.
    */
-  #learn(isExchange: boolean): void {
+  #learn(isReplacement: boolean): void {
     const { context, learner, ring } = this.#deps;
-    const { silent, voters, isWaiting, spoken } = this.#reports;
+    const { silent, voters, isWaiting, reporters } = this.#reports;
     const isMissed = silent.some((peer) => !this.#learnt.has(peer));
-    if (!isExchange && isMissed && this.#membership.hasKeys && (isWaiting || !this.#isTrusted)) return;
-    const speaking = (isExchange ? voters : spoken).filter((peer) => context.links.isUp(peer));
-    if (isExchange && ring.hasMajorities(this.seat.node, [...this.#learnt])) return this.#askForExchange(true);
-    const next = this.#roundRobin.next(speaking.filter((peer) => !this.#learnt.has(peer)));
-    if (next === undefined) return isExchange ? undefined : this.#vote();
+    if (!isReplacement && isMissed && this.#membership.hasKeys && (isWaiting || !this.#isTrusted)) return;
+    const votingPeers = (isReplacement ? voters : reporters).filter((peer) => context.links.isUp(peer));
+    if (isReplacement && ring.hasMajorities(this.voterId.node, [...this.#learnt]))
+      return this.#requestVoterReplacement(true);
+    const next = this.#roundRobin.next(votingPeers.filter((peer) => !this.#learnt.has(peer)));
+    if (next === undefined) return isReplacement ? undefined : this.#vote();
     this.#isBusy = true;
     const phase = this.#phase;
-    const isMeant = (arc: Arc): boolean => isVoterOrLeaving(arc, next) && this.#membership.mustCatchUpOn(arc);
-    learner.learn({ peer: next, isMeant, until: isExchange ? 'settled' : 'latest' }, (whole) => {
+    const isSelected = (arc: Arc): boolean => isVoterOrLeaving(arc, next) && this.#membership.mustCatchUpOn(arc);
+    learner.learn({ peer: next, isSelected, until: isReplacement ? 'settled' : 'latest' }, (isComplete) => {
       this.#isBusy = false;
-      if (this.#stopped || this.#phase !== phase || !whole) return;
+      if (this.#stopped || this.#phase !== phase || !isComplete) return;
       this.#learnt.add(next);
       this.#advance();
     });
   }
 
   #vote(): void {
-    const { context, ring, onVote, onSeats } = this.#deps;
+    const { context, ring, onVote, onMembershipChange } = this.#deps;
     this.#isBusy = true;
-    context.replica.note(membersEntry({ nodes: ring.nodes, replicas: ring.replicas }));
-    context.replica.note(dataLossEntry(undefined));
+    context.replica.writeMetadata(membersEntry({ nodes: ring.nodes, replicas: ring.replicas }));
+    context.replica.writeMetadata(dataLossEntry(undefined));
     this.#membership.write();
     context.replica.whenWritten(() => {
       this.#isBusy = false;
       if (this.#stopped) return;
       this.#enter('voting');
       onVote();
-      onSeats();
+      onMembershipChange();
       this.#poll();
     });
   }
 
   /** Switches to a new WAL ID, which invalidates promises made under the old one (docs/protocol.md rule 2c). */
-  #replaceWalId(doubt: string): void {
+  #replaceWalId(lossEvidence: string): void {
     const { context } = this.#deps;
     this.#log = context.random.hex64();
     this.#isBusy = true;
-    context.log.warn({ doubt }, 'This node may have lost data; it will recover from its peers before it votes');
-    context.replica.note(walIdEntry(this.#log));
-    context.replica.note(dataLossEntry(doubt));
+    context.log.warn(
+      { doubt: lossEvidence },
+      'This node may have lost data; it will recover from its peers before it votes',
+    );
+    context.replica.writeMetadata(walIdEntry(this.#log));
+    context.replica.writeMetadata(dataLossEntry(lossEvidence));
     context.replica.whenWritten(() => {
       this.#isBusy = false;
-      this.#enter('in doubt', doubt);
+      this.#enter('in doubt', lossEvidence);
       this.#poll();
     });
   }
 
-  #askForExchange(hasLearnt: boolean): void {
+  #requestVoterReplacement(hasSynced: boolean): void {
     const { context } = this.#deps;
     const voter = this.#roundRobin.next(this.#reports.voters.filter((peer) => context.links.isUp(peer)));
     if (voter === undefined) return;
     this.#isBusy = true;
-    this.#hasLearnt = hasLearnt;
-    requestFromPeer(context, voter, { kind: 'exchange', seat: this.seat, hasLearnt }, 'seats', (reply) => {
+    this.#hasSynced = hasSynced;
+    requestFromPeer(context, voter, { kind: 'exchange', voterId: this.voterId, hasSynced }, 'membership', (reply) => {
       this.#isBusy = false;
       if (reply === undefined || this.#stopped) return;
-      this.adopt(reply.seats, () => {
-        if (this.#phase === 'in doubt' && isLearning(this.seats, this.seat)) this.#enter('learning', this.#doubt);
-        else if (this.#phase === 'learning' && this.#isSeated && !this.#isBusy) this.#vote();
+      this.adopt(reply.config, () => {
+        if (this.#phase === 'in doubt' && isLearning(this.config, this.voterId))
+          this.#enter('learning', this.#lossEvidence);
+        else if (this.#phase === 'learning' && this.#isRegisteredVoter && !this.#isBusy) this.#vote();
       });
     });
   }
 
-  #enter(phase: MemberPhase, doubt = ''): void {
+  #enter(phase: MemberPhase, lossEvidence = ''): void {
     // A new node stores its zones before its first record, because records without zones mean a hash ring (rule 23a).
     if (phase === 'catching up' && this.#deps.ring.zones !== undefined) this.#membership.write();
     this.#phase = phase;
-    this.#doubt = doubt;
+    this.#lossEvidence = lossEvidence;
     this.#learnt.clear();
     this.#reports.statusChanged();
-    this.#deps.context.log.info({ phase, epoch: this.seats.epoch }, `This node is ${phase}`);
+    this.#deps.context.log.info({ phase, epoch: this.config.epoch }, `This node is ${phase}`);
   }
 
   /** Whether the WAL must still be checked against the peers' reports. Nothing may be appended until then. */
-  #needsWalCheck(seats: MembershipConfig): boolean {
+  #needsWalCheck(config: MembershipConfig): boolean {
     if (this.#phase === 'asking') return true;
     // If the cluster lists this node as recovered but this process did not do the recovery, the disk may be an outdated
     // copy that lacks later votes.
-    return this.#phase === 'learning' && !this.#hasLearnt && isRecoveredVoter(seats, this.seat);
+    return this.#phase === 'learning' && !this.#hasSynced && isRecoveredVoter(config, this.voterId);
   }
 
   /** Adopts a membership configuration. Calls `done` once that or a newer one is in effect. */
-  adopt(seats: MembershipConfig, done: () => void = () => undefined): void {
-    this.#membership.adopt(seats, !this.#needsWalCheck(seats), (isNew) => {
+  adopt(config: MembershipConfig, done: () => void = () => undefined): void {
+    this.#membership.adopt(config, !this.#needsWalCheck(config), (isNew) => {
       if (isNew) {
         this.#reports.begin();
         this.#poll();
-        this.#deps.onSeats();
+        this.#deps.onMembershipChange();
         if (this.votes && this.#membership.isLost)
-          this.#deps.onDoubt("a removal revoked this node's vote, or an operator declared its data lost");
+          this.#deps.onDataLoss("a removal revoked this node's vote, or an operator declared its data lost");
       }
       done();
     });

@@ -14,7 +14,7 @@ import { majorityRecord, type MajorityRecordDeps } from './majority-record.js';
 interface MembershipHandlerDeps extends MajorityRecordDeps {
   readonly trees: MerkleIndex;
   readonly members: MemberLifecycle;
-  readonly mover: Rebalancer;
+  readonly rebalancer: Rebalancer;
   readonly throttle: TransferThrottle;
   /** Handles all background requests that are not about membership. */
   readonly others: (request: Exclude<RepairRequest, MemberRequest>, done: Done) => void;
@@ -33,19 +33,19 @@ export class MembershipHandler {
   #coldUntilMs = Infinity;
   #postponed: { readonly epoch: number; readonly untilMs: number } | undefined;
 
-  constructor(private readonly parts: MembershipHandlerDeps) {}
+  constructor(private readonly deps: MembershipHandlerDeps) {}
 
   /**
    * Begins this node's warm-up period, during which it may postpone bulk copies. Called when the node becomes a voter.
    */
   onVoting(): void {
-    this.#coldUntilMs = this.parts.context.clock.monotonicMs() + SLOW_START_MS;
+    this.#coldUntilMs = this.deps.context.clock.monotonicMs() + SLOW_START_MS;
   }
 
   answer(from: string, request: RepairRequest, done: Done): void {
     if (this.#isPostponed(from, request))
       done({ kind: 'declined', reason: 'copying is postponed while a restarted node warms up' });
-    else if (this.#mayThrottle(from, request)) this.parts.throttle.run(() => this.#answer(from, request, done));
+    else if (this.#mayThrottle(from, request)) this.deps.throttle.run(() => this.#answer(from, request, done));
     else this.#answer(from, request, done);
   }
 
@@ -54,7 +54,7 @@ export class MembershipHandler {
    * because both slow clients down. Waiting is safe: keys keep all their replicas, and the requester retries.
    */
   #isPostponed(from: string, request: RepairRequest): boolean {
-    const { ring, context, throttle, epoch } = this.parts;
+    const { ring, context, throttle, epoch } = this.deps;
     if (!ring.isCopying || !context.links.isVoter(from)) return false;
     const groups = 'groups' in request ? request.groups : 'leaves' in request ? [request.group] : [];
     if (!groups.some((group) => this.#learns(from, group)) || !this.#isAnyCold || !throttle.isBusy) return false;
@@ -68,14 +68,14 @@ export class MembershipHandler {
    * ignored, so that a crash-looping node cannot delay its own decommission.
    */
   get #isAnyCold(): boolean {
-    const { members, context } = this.parts;
+    const { members, context } = this.deps;
     const { links, clock } = context;
     if (clock.monotonicMs() < this.#coldUntilMs) return true;
-    return members.seats.layout?.move?.to.nodes.some((node) => links.isUp(node) && links.isCold(node)) === true;
+    return members.config.layout?.move?.to.nodes.some((node) => links.isUp(node) && links.isCold(node)) === true;
   }
 
   #learns(node: string, group: string): boolean {
-    return this.parts.ring.arcs.some((arc) => arc.group === group && arc.learners.includes(node));
+    return this.deps.ring.arcs.some((arc) => arc.group === group && arc.learners.includes(node));
   }
 
   /**
@@ -83,41 +83,41 @@ export class MembershipHandler {
    * restart run at full speed, because a missing voter or stale replica costs clients more than the transfer does.
    */
   #mayThrottle(from: string, request: RepairRequest): boolean {
-    const { ring, members } = this.parts;
+    const { ring, members } = this.deps;
     if (request.kind === 'stream') return true;
     if (request.kind !== 'leaves' && request.kind !== 'recent' && request.kind !== 'record') return false;
-    if (members.seats.learner?.node === from) return true;
+    if (members.config.learner?.node === from) return true;
     return this.#learns(from, request.kind === 'record' ? ring.arcOf(request.key).group : request.group);
   }
 
   #answer(from: string, request: RepairRequest, done: Done): void {
-    const { members, mover, trees, context, others } = this.parts;
+    const { members, rebalancer, trees, context, others } = this.deps;
     switch (request.kind) {
-      case 'seats':
+      case 'membership':
         return members.onPeerStatus(from, request, done);
       case 'exchange':
         return members.exchange(request, done);
       case 'moved':
-        return done(mover.answer(request.epoch));
+        return done(rebalancer.answer(request.epoch));
       case 'ahead':
-        if (request.epoch !== members.seats.epoch)
+        if (request.epoch !== members.config.epoch)
           return done({
             kind: 'declined',
-            reason: `the request is for membership epoch ${request.epoch}, but this node is at epoch ${members.seats.epoch}`,
+            reason: `the request is for membership epoch ${request.epoch}, but this node is at epoch ${members.config.epoch}`,
           });
         return done({ kind: 'ahead', ...trees.ahead(request.after), floor: context.replica.floor });
       case 'record':
         if (!request.settled) return context.replica.durable(request.key, replyWithRecord(done));
-        if (members.votes) return majorityRecord(this.parts, request.key, replyWithRecord(done));
-        return done({ kind: 'declined', reason: members.standing.reason });
+        if (members.votes) return majorityRecord(this.deps, request.key, replyWithRecord(done));
+        return done({ kind: 'declined', reason: members.memberStatus.reason });
       case 'inspect':
-        if (!members.votes) return done({ kind: 'declined', reason: members.standing.reason });
+        if (!members.votes) return done({ kind: 'declined', reason: members.memberStatus.reason });
         return context.replica.durable(request.key, (record) =>
-          done({ kind: 'inspected', ...inspect(record), epoch: members.seats.epoch }),
+          done({ kind: 'inspected', ...inspect(record), epoch: members.config.epoch }),
         );
       default:
         if (members.votes || MERKLE_REQUESTS.includes(request.kind)) others(request, done);
-        else done({ kind: 'declined', reason: members.standing.reason });
+        else done({ kind: 'declined', reason: members.memberStatus.reason });
     }
   }
 }

@@ -9,7 +9,7 @@ import type { GetRequest } from '../../core/request.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
-type Changed = (seats: MembershipConfig | undefined, error?: ErrorDetails) => void;
+type Changed = (config: MembershipConfig | undefined, error?: ErrorDetails) => void;
 
 /**
  * The request that reads the membership configuration. It has the same fields, in the same order, as a decoded client
@@ -28,10 +28,10 @@ const READ: GetRequest = {
 export class MembershipRegister {
   readonly #context: CoordinatorContext;
   readonly #execute: Kv['execute'];
-  readonly #adopt: (seats: MembershipConfig) => void;
+  readonly #adopt: (config: MembershipConfig) => void;
 
   /** `execute` runs an internal request. `adopt` switches this node to a newer configuration. */
-  constructor(context: CoordinatorContext, execute: Kv['execute'], adopt: (seats: MembershipConfig) => void) {
+  constructor(context: CoordinatorContext, execute: Kv['execute'], adopt: (config: MembershipConfig) => void) {
     this.#context = context;
     this.#execute = execute;
     this.#adopt = adopt;
@@ -45,19 +45,19 @@ export class MembershipRegister {
    */
   change(
     known: MembershipConfig,
-    step: (seats: MembershipConfig) => MembershipConfig | undefined,
+    step: (config: MembershipConfig) => MembershipConfig | undefined,
     done: Changed,
   ): void {
     this.#execute(READ, (reply) => {
       if (reply.kind !== 'value' || reply.receipt.degraded) return done(undefined);
       const written =
         reply.value === null ? known : (JSON.parse(new TextDecoder().decode(reply.value)) as MembershipConfig);
-      const seats = written.epoch > known.epoch ? written : known;
-      const next = step(seats);
+      const config = written.epoch > known.epoch ? written : known;
+      const next = step(config);
       // The stored configuration is newer than this node's, and its writer may have crashed before announcing it. Adopt
       // it, or this node would keep requesting a change that no longer applies.
-      if (next === undefined && seats !== known) this.#adopt(seats);
-      if (next === undefined || next === seats) done(next);
+      if (next === undefined && config !== known) this.#adopt(config);
+      if (next === undefined || next === config) done(next);
       else this.#write(next, reply.value === null ? 'absent' : reply.version, done);
     });
   }
@@ -66,17 +66,17 @@ export class MembershipRegister {
    * Writes the membership configuration. If the write's timestamp is rejected as TOO_OLD (an earlier writer's clock was
    * ahead), retries once with a timestamp later than `above`.
    */
-  #write(seats: MembershipConfig, expect: Expectation, done: Changed, above?: Micros): void {
+  #write(config: MembershipConfig, expect: Expectation, done: Changed, above?: Micros): void {
     const { mint, clock } = this.#context;
-    const value = new TextEncoder().encode(JSON.stringify(seats));
+    const value = new TextEncoder().encode(JSON.stringify(config));
     const mutation = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
     const operation = makeOperation(mint.mint(MEMBERSHIP_KEY, clock.physicalMicros(), above), 'consensus', mutation);
     const { key, level, timeoutMs } = READ;
     this.#execute({ kind: 'mutate', key, level, operation, name: null, above: undefined, timeoutMs }, (reply) => {
       const error = reply.kind === 'error' ? reply.error : undefined;
       const floor = error?.code === 'TOO_OLD' ? error.floor : undefined;
-      if (floor !== undefined && above === undefined) this.#write(seats, expect, done, floor);
-      else done(reply.kind === 'mutated' ? seats : undefined, error);
+      if (floor !== undefined && above === undefined) this.#write(config, expect, done, floor);
+      else done(reply.kind === 'mutated' ? config : undefined, error);
     });
   }
 }

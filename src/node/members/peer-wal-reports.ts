@@ -25,8 +25,8 @@ export class PeerWalReports {
    */
   #silentSinceMs = 0;
 
-  constructor(parts: PeerWalReportsDeps) {
-    this.#deps = parts;
+  constructor(deps: PeerWalReportsDeps) {
+    this.#deps = deps;
   }
 
   /** Discards the peers' reports on this node's WAL, so that every peer is queried again. */
@@ -45,14 +45,14 @@ export class PeerWalReports {
 
   recordReport(
     peer: string,
-    { doubt, votes }: { readonly doubt: string; readonly votes: boolean },
-    isTold: boolean,
+    { lossEvidence, votes }: { readonly lossEvidence: string; readonly votes: boolean },
+    isInformed: boolean,
   ): void {
     const { ring, context } = this.#deps;
-    this.#reports.set(peer, doubt);
+    this.#reports.set(peer, lossEvidence);
     // A peer that starts voting announces that only to nodes on the hash ring. If this node has not joined the ring
     // yet, it must keep polling peers that do not vote.
-    if (isTold && (votes || ring.isMember(context.self.node))) this.#informed.add(peer);
+    if (isInformed && (votes || ring.isMember(context.self.node))) this.#informed.add(peer);
   }
 
   /** Marks all peers as needing an update, because this node's status changed. */
@@ -71,12 +71,12 @@ export class PeerWalReports {
   }
 
   /** Connected peers that do not know this node's current status yet. */
-  get untold(): string[] {
+  get uninformed(): string[] {
     const { links } = this.#deps.context;
     return this.#peers.filter((peer) => !this.#informed.has(peer) && links.isUp(peer));
   }
 
-  get spoken(): string[] {
+  get reporters(): string[] {
     return [...this.#reports.keys()];
   }
 
@@ -91,7 +91,7 @@ export class PeerWalReports {
   }
 
   /** A peer's evidence that this node lost data, or undefined if none has been reported. */
-  get doubt(): string | undefined {
+  get lossEvidence(): string | undefined {
     return [...this.#reports.values()].find((word) => word !== '');
   }
 

@@ -28,9 +28,9 @@ interface RebalancerDeps {
   readonly learner: Learner;
   readonly register: MembershipRegister;
   readonly members: {
-    readonly seats: MembershipConfig;
+    readonly config: MembershipConfig;
     readonly votes: boolean;
-    adopt(seats: MembershipConfig): void;
+    adopt(config: MembershipConfig): void;
     askAgain(peer: string): void;
   };
 }
@@ -56,8 +56,8 @@ export class Rebalancer {
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(parts: RebalancerDeps) {
-    this.#deps = parts;
+  constructor(deps: RebalancerDeps) {
+    this.#deps = deps;
   }
 
   stop(): void {
@@ -69,7 +69,7 @@ export class Rebalancer {
   poll(): void {
     const { members, context } = this.#deps;
     this.#timer?.cancel();
-    const { layout, epoch } = members.seats;
+    const { layout, epoch } = members.config;
     if (this.#isStopped || layout === null || (layout.goal === null && layout.move === null)) return;
     if (epoch !== this.#epoch) this.#begin(epoch);
     if (members.votes) {
@@ -83,7 +83,7 @@ export class Rebalancer {
 
   /** Reports this node's progress in the rebalance step with the given epoch. */
   answer(epoch: number): RepairReply {
-    if (epoch === this.#deps.members.seats.epoch && epoch === this.#epoch)
+    if (epoch === this.#deps.members.config.epoch && epoch === this.#epoch)
       return { kind: 'moved', permille: this.#permille };
     return { kind: 'declined', reason: `this node is not running the rebalance step of membership epoch ${epoch}` };
   }
@@ -110,10 +110,10 @@ export class Rebalancer {
   /** Key ranges that this node still has to synchronize in the current step. */
   get #remainingRanges(): Arc[] {
     const { ring, members, context } = this.#deps;
-    if (members.seats.layout?.move == null) return [];
+    if (members.config.layout?.move == null) return [];
     const { node } = context.self;
     return ring.arcs.filter((arc) => {
-      const heard = arc.homes.filter((home) => home === node || this.#learnt.has(home)).length;
+      const heard = arc.replicas.filter((replica) => replica === node || this.#learnt.has(replica)).length;
       return this.#hasWorkFor(arc) && heard < this.#needed(arc);
     });
   }
@@ -124,12 +124,12 @@ export class Rebalancer {
    */
   #hasWorkFor(arc: Arc): boolean {
     const { ring, members, context } = this.#deps;
-    const { homes, learners } = arc;
+    const { replicas, learners } = arc;
     const { node } = context.self;
     if (learners.includes(node) || isLeaving(arc, node)) return true;
-    const isSettling = members.seats.layout?.move?.isSettling === true;
-    const isReplaced = learners.some((learner) => !lostIn(members.seats).includes(learner));
-    return isSettling && !isReplaced && homes.includes(node) && homes.some((home) => !ring.isMember(home));
+    const isSettling = members.config.layout?.move?.isSettling === true;
+    const isReplaced = learners.some((learner) => !lostIn(members.config).includes(learner));
+    return isSettling && !isReplaced && replicas.includes(node) && replicas.some((replica) => !ring.isMember(replica));
   }
 
   /**
@@ -138,8 +138,8 @@ export class Rebalancer {
    */
   #needed(arc: Arc): number {
     const { members, context } = this.#deps;
-    if (members.seats.layout?.move?.isSettling !== true || isLeaving(arc, context.self.node)) return 1;
-    return majority(arc.homes.length);
+    if (members.config.layout?.move?.isSettling !== true || isLeaving(arc, context.self.node)) return 1;
+    return majority(arc.replicas.length);
   }
 
   get #permille(): number {
@@ -148,12 +148,12 @@ export class Rebalancer {
     const left = this.#remainingRanges;
     if (left.length === 0) return 1_000;
     const { node } = this.#deps.context.self;
-    const progressWith = (home: string): number => {
-      if (home === node || this.#learnt.has(home)) return 1;
-      return home === this.#source ? learner.progress : 0;
+    const progressWith = (replica: string): number => {
+      if (replica === node || this.#learnt.has(replica)) return 1;
+      return replica === this.#source ? learner.progress : 0;
     };
     let done = all - left.length;
-    for (const arc of left) for (const home of arc.homes) done += progressWith(home) / this.#needed(arc);
+    for (const arc of left) for (const replica of arc.replicas) done += progressWith(replica) / this.#needed(arc);
     return Math.min(999, Math.floor((1_000 * done) / all));
   }
 
@@ -162,25 +162,25 @@ export class Rebalancer {
     const left = this.#remainingRanges;
     const { node } = context.self;
     if (this.#source !== undefined) return;
-    const homes = new Set(left.flatMap((arc) => arc.homes));
-    const isAsked = (home: string): boolean =>
-      home !== node && !this.#learnt.has(home) && context.links.reachable(home);
-    const peer = this.#turns.next([...homes].filter(isAsked));
+    const replicas = new Set(left.flatMap((arc) => arc.replicas));
+    const isAsked = (replica: string): boolean =>
+      replica !== node && !this.#learnt.has(replica) && context.links.reachable(replica);
+    const peer = this.#turns.next([...replicas].filter(isAsked));
     if (peer === undefined) return;
     this.#source = peer;
     const epoch = this.#epoch;
-    const lessons = this.#syncTasksFor(peer);
+    const tasks = this.#syncTasksFor(peer);
     const next = (): void => {
-      const lesson = lessons.shift();
-      if (lesson !== undefined) {
-        learner.learn(lesson, (isWhole) => {
-          if (isWhole) next();
+      const task = tasks.shift();
+      if (task !== undefined) {
+        learner.learn(task, (isComplete) => {
+          if (isComplete) next();
           else this.#source = undefined;
         });
         return;
       }
       this.#source = undefined;
-      if (epoch !== members.seats.epoch) return;
+      if (epoch !== members.config.epoch) return;
       this.#learnt.add(peer);
       this.poll();
     };
@@ -189,16 +189,16 @@ export class Rebalancer {
 
   #syncTasksFor(peer: string): SyncTask[] {
     const { node } = this.#deps.context.self;
-    const isShared = (arc: Arc): boolean => arc.homes.includes(peer) && this.#hasWorkFor(arc);
-    const isSettling = this.#deps.members.seats.layout?.move?.isSettling === true;
+    const isShared = (arc: Arc): boolean => arc.replicas.includes(peer) && this.#hasWorkFor(arc);
+    const isSettling = this.#deps.members.config.layout?.move?.isSettling === true;
     return [
       {
         peer,
         until: isSettling ? 'settled' : 'copied',
-        isMeant: (arc) => isShared(arc) && arc.learners.includes(node),
+        isSelected: (arc) => isShared(arc) && arc.learners.includes(node),
       },
-      { peer, until: 'agreed', isMeant: (arc) => isShared(arc) && arc.homes.includes(node) },
-      { peer, until: 'given', isMeant: (arc) => isShared(arc) && isLeaving(arc, node) },
+      { peer, until: 'agreed', isSelected: (arc) => isShared(arc) && arc.replicas.includes(node) },
+      { peer, until: 'given', isSelected: (arc) => isShared(arc) && isLeaving(arc, node) },
     ];
   }
 
@@ -214,7 +214,7 @@ export class Rebalancer {
     const epoch = this.#epoch;
     const isSupported = (peer: string): boolean => down.includes(peer) || context.links.supports(peer, 'revokedVotes');
     if (down.length > 0 && ring.othersThan(context.self.node).every(isSupported))
-      this.#change(epoch, (seats) => withVotesRevoked(seats, down));
+      this.#change(epoch, (config) => withVotesRevoked(config, down));
     const nodes = this.#involved;
     if (!nodes.every((node) => this.#isReachable(node))) return this.#change(epoch, withVotesRestored);
     if (this.#isAsking) return;
@@ -225,15 +225,15 @@ export class Rebalancer {
     });
   }
 
-  #change(epoch: number, step: (seats: MembershipConfig) => MembershipConfig | undefined): void {
+  #change(epoch: number, step: (config: MembershipConfig) => MembershipConfig | undefined): void {
     const { members, register } = this.#deps;
-    if (this.#isChanging || epoch !== members.seats.epoch || step(members.seats) === undefined) return;
+    if (this.#isChanging || epoch !== members.config.epoch || step(members.config) === undefined) return;
     this.#isChanging = true;
-    const next = (seats: MembershipConfig): MembershipConfig | undefined =>
-      seats.epoch === epoch ? step(seats) : seats;
-    register.change(members.seats, next, (seats) => {
+    const next = (config: MembershipConfig): MembershipConfig | undefined =>
+      config.epoch === epoch ? step(config) : config;
+    register.change(members.config, next, (config) => {
       this.#isChanging = false;
-      if (seats !== undefined && !this.#isStopped) members.adopt(seats);
+      if (config !== undefined && !this.#isStopped) members.adopt(config);
     });
   }
 
@@ -248,8 +248,8 @@ export class Rebalancer {
    */
   get #involved(): string[] {
     const { ring, members } = this.#deps;
-    const { move } = members.seats.layout!;
-    const lost = lostIn(members.seats);
+    const { move } = members.config.layout!;
+    const lost = lostIn(members.config);
     if (move === null) return [];
     const staying = move.to.nodes.filter((node) => !lost.includes(node));
     return [...staying, ...ring.nodes.filter((node) => !move.to.nodes.includes(node) && this.#isReachable(node))];

@@ -1,6 +1,6 @@
 /** Applies a peer's batch of reads or writes, waits until the result is durable and sends one acknowledgement. */
 import type { AcceptMessage, ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
-import type { PackedFollows } from '../../ports/codecs.js';
+import type { PackedOwnerWrites } from '../../ports/codecs.js';
 import type { AgreedFrame, SingleReplyFrame } from '../../ports/peers.js';
 
 export interface BatchReplica {
@@ -11,7 +11,7 @@ export interface BatchReplica {
      * Applies a batch of writes from the node that owns their keys. `done` receives the indexes of the writes that
      * could not be applied, for which the sender must send the whole record.
      */
-    follow(frame: PackedFollows, from: string, done: (exceptions: readonly number[]) => void): void;
+    applyOwnerWrites(frame: PackedOwnerWrites, from: string, done: (exceptions: readonly number[]) => void): void;
   };
   /** Reports whether the message's ballot is the locally accepted one, and whether the local record is durable. */
   compare(message: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void;
@@ -38,8 +38,8 @@ export function handleBatch(
   const answer = (exceptions: readonly number[]): void => respond({ kind: 'agreed', to, bulk: false, exceptions });
   replica.served += messages.length;
   if (!current) answer([...messages.keys()]);
-  else if (frame.kind === 'follow')
-    replica.ownerPath.follow(frame, from, (exceptions) => {
+  else if (frame.kind === 'ownerWrite')
+    replica.ownerPath.applyOwnerWrites(frame, from, (exceptions) => {
       replica.whenWritten(() => answer(exceptions));
     });
   else if (frame.kind === 'compare') oneByOne(replica, frame.messages, replica.compare.bind(replica), answer);

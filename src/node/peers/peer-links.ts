@@ -74,7 +74,7 @@ export class PeerLinks implements LinkReceiver {
   start(service: PeerService): void {
     this.#service = service;
     this.#options.transport.start(this);
-    this.#options.transport.know(this.#options.addresses);
+    this.#options.transport.setPeers(this.#options.addresses);
     this.#sendHeartbeats();
   }
 
@@ -85,14 +85,14 @@ export class PeerLinks implements LinkReceiver {
   }
 
   /** Replaces the set of peers and their addresses. */
-  know(members: Readonly<{ [node: string]: MemberAddress }>): void {
+  setPeers(members: Readonly<{ [node: string]: MemberAddress }>): void {
     const { transport } = this.#options;
     for (const id of [...this.#peers.keys()].filter((peer) => members[peer] === undefined)) {
       this.down(id, 'the peer was removed from the cluster');
       this.#peers.delete(id);
     }
     for (const id of Object.keys(members)) this.#add(id);
-    transport.know(members);
+    transport.setPeers(members);
   }
 
   reachable(id: string): boolean {
@@ -129,9 +129,9 @@ export class PeerLinks implements LinkReceiver {
   }
 
   /** Returns evidence that the peer has lost data, or undefined if there is none. */
-  doubt(id: string): string | undefined {
+  lossEvidence(id: string): string | undefined {
     const end = this.#peers.get(id)?.end;
-    return end === undefined ? undefined : this.#options.heard.doubt(end);
+    return end === undefined ? undefined : this.#options.heard.lossEvidence(end);
   }
 
   /** Fails the outstanding vote requests of the previous membership epoch (docs/protocol.md rule 18a). */
@@ -336,8 +336,8 @@ export class PeerLinks implements LinkReceiver {
       transport.reset(peer.id);
     }
     this.#sent.dropExpired(nowMs);
-    const isAllWell = [...this.#peers.values()].every(({ id }) => this.reachable(id));
-    const periodMs = heartbeatPeriodMs({ peers: this.#peers.size, isAllWell, isQuiet: this.#isQuiet });
+    const areAllPeersReachable = [...this.#peers.values()].every(({ id }) => this.reachable(id));
+    const periodMs = heartbeatPeriodMs({ peers: this.#peers.size, areAllPeersReachable, isQuiet: this.#isQuiet });
     this.#isQuiet = true;
     this.#timer = clock.setTimer(periodMs, () => this.#sendHeartbeats());
   }

@@ -42,11 +42,11 @@ export class PeerWalPositions {
     if (before !== undefined && before !== incarnation) this.#fenced.add(before);
     this.#present.set(node, incarnation);
     if (
-      this.doubt({ process: { node, incarnation }, log }) === undefined &&
+      this.lossEvidence({ process: { node, incarnation }, log }) === undefined &&
       this.#logs.get(node)?.incarnation !== incarnation
     ) {
       this.#replacedIn.delete(node);
-      this.#note(node, { log: log.log, position: log.position, incarnation });
+      this.#record(node, { log: log.log, position: log.position, incarnation });
     }
     return true;
   }
@@ -64,11 +64,11 @@ export class PeerWalPositions {
     this.#replacedIn.delete(node);
     const known = this.#logs.get(node);
     if (known?.incarnation === incarnation && position > known.position)
-      this.#note(node, { log: known.log, position, incarnation });
+      this.#record(node, { log: known.log, position, incarnation });
   }
 
   /** Returns evidence that the peer has lost data, or undefined if there is none. */
-  doubt({ process: { node, incarnation }, log }: LinkEnd): string | undefined {
+  lossEvidence({ process: { node, incarnation }, log }: LinkEnd): string | undefined {
     const known = this.#logs.get(node);
     return known === undefined || known.incarnation === incarnation
       ? undefined
@@ -79,7 +79,7 @@ export class PeerWalPositions {
   replaced(node: string, log: string, epoch: number): void {
     if (this.#logs.get(node)?.log === log) return;
     this.#replacedIn.set(node, epoch);
-    this.#note(node, { log, position: 0, incarnation: this.#present.get(node) ?? '' });
+    this.#record(node, { log, position: 0, incarnation: this.#present.get(node) ?? '' });
   }
 
   /**
@@ -101,7 +101,7 @@ export class PeerWalPositions {
     return Object.fromEntries(logs);
   }
 
-  #note(node: string, log: ReportedWalPosition): void {
+  #record(node: string, log: ReportedWalPosition): void {
     this.#logs.set(node, log);
     this.#isWritten = false;
   }

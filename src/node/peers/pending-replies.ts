@@ -35,7 +35,7 @@ export class PendingReplies {
   readonly #sinks: ReplySink[] = [];
   readonly #tokens: number[] = [];
   /** For each peer with outstanding replies: how many are left, and a flag per answered message (allocated lazily). */
-  readonly #owing = new Map<string, { left: number; answered: Uint8Array | undefined }>();
+  readonly #outstanding = new Map<string, { left: number; answered: Uint8Array | undefined }>();
 
   constructor(
     readonly targets: readonly string[],
@@ -52,11 +52,11 @@ export class PendingReplies {
   sent(nowMs: number, isVote = true): void {
     this.sentMs = nowMs;
     this.isVote = isVote;
-    for (const target of this.targets) this.#owing.set(target, { left: this.#sinks.length, answered: undefined });
+    for (const target of this.targets) this.#outstanding.set(target, { left: this.#sinks.length, answered: undefined });
   }
 
   get isDone(): boolean {
-    return this.#owing.size === 0;
+    return this.#outstanding.size === 0;
   }
 
   get mayExpire(): boolean {
@@ -64,22 +64,22 @@ export class PendingReplies {
   }
 
   awaits(peer: string): boolean {
-    return this.#owing.has(peer);
+    return this.#outstanding.has(peer);
   }
 
   /** Delivers the same reply for every message that the peer has not answered yet. */
   answerAll(peer: string, reply: PeerAnswer): void {
-    const owing = this.#owing.get(peer);
-    if (owing === undefined) return;
-    this.#owing.delete(peer);
+    const outstanding = this.#outstanding.get(peer);
+    if (outstanding === undefined) return;
+    this.#outstanding.delete(peer);
     for (let i = 0; i < this.#sinks.length; i += 1) {
-      if (owing.answered?.[i] !== 1) this.#sinks[i]!.onReply(this.#tokens[i]!, peer, reply);
+      if (outstanding.answered?.[i] !== 1) this.#sinks[i]!.onReply(this.#tokens[i]!, peer, reply);
     }
   }
 
   /** Fails all outstanding messages with `reply`. Later replies are ignored. */
   refuse(reply: PeerAnswer): void {
-    for (const peer of [...this.#owing.keys()]) this.answerAll(peer, reply);
+    for (const peer of [...this.#outstanding.keys()]) this.answerAll(peer, reply);
   }
 
   /** Fails this peer's outstanding messages as unreachable. */
@@ -88,13 +88,13 @@ export class PendingReplies {
   }
 
   answer(peer: string, index: number, reply: PeerAnswer): void {
-    const owing = this.#owing.get(peer);
-    if (owing === undefined || !(Number.isInteger(index) && index >= 0 && index < this.#sinks.length)) return;
-    owing.answered ??= new Uint8Array(this.#sinks.length);
-    if (owing.answered[index] === 1) return;
-    owing.answered[index] = 1;
-    owing.left -= 1;
-    if (owing.left === 0) this.#owing.delete(peer);
+    const outstanding = this.#outstanding.get(peer);
+    if (outstanding === undefined || !(Number.isInteger(index) && index >= 0 && index < this.#sinks.length)) return;
+    outstanding.answered ??= new Uint8Array(this.#sinks.length);
+    if (outstanding.answered[index] === 1) return;
+    outstanding.answered[index] = 1;
+    outstanding.left -= 1;
+    if (outstanding.left === 0) this.#outstanding.delete(peer);
     this.#sinks[index]!.onReply(this.#tokens[index]!, peer, reply);
   }
 
@@ -136,7 +136,7 @@ export interface FrameSink {
 export class PendingFrameAcks {
   readonly isVote = true;
   readonly mayExpire = true;
-  readonly #owing: Set<string>;
+  readonly #outstanding: Set<string>;
 
   constructor(
     targets: readonly string[],
@@ -144,27 +144,27 @@ export class PendingFrameAcks {
     /** Monotonic send time, used to expire unanswered frames. */
     readonly sentMs: number,
   ) {
-    this.#owing = new Set(targets);
+    this.#outstanding = new Set(targets);
   }
 
   get isDone(): boolean {
-    return this.#owing.size === 0;
+    return this.#outstanding.size === 0;
   }
 
   awaits(peer: string): boolean {
-    return this.#owing.has(peer);
+    return this.#outstanding.has(peer);
   }
 
   deliver(peer: string, frame: AnswerFrame): void {
-    if (frame.kind === 'agreed' && this.#owing.delete(peer)) this.sink.onAgreed(peer, frame.exceptions);
+    if (frame.kind === 'agreed' && this.#outstanding.delete(peer)) this.sink.onAgreed(peer, frame.exceptions);
   }
 
   /** Stops waiting for all peers. Later acknowledgements are ignored. */
   refuse(): void {
-    for (const peer of this.#owing) this.lost(peer);
+    for (const peer of this.#outstanding) this.lost(peer);
   }
 
   lost(peer: string): void {
-    if (this.#owing.delete(peer)) this.sink.onSilence(peer);
+    if (this.#outstanding.delete(peer)) this.sink.onSilence(peer);
   }
 }

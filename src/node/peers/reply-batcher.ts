@@ -53,7 +53,7 @@ export class ReplyBatcher implements ReplySink {
     this.#same = [];
     this.#others = [];
     for (const bulk of [false, true])
-      this.#various(
+      this.#sendDistinct(
         bulk,
         others.filter(({ reply }) => isBulk(reply) === bulk),
       );
@@ -69,7 +69,7 @@ export class ReplyBatcher implements ReplySink {
    * Sends the replies that carry their own data in one frame. They all answer the same kind of request, so the first
    * reply determines the frame's kind.
    */
-  #various(bulk: boolean, answers: readonly Answer[]): void {
+  #sendDistinct(bulk: boolean, answers: readonly Answer[]): void {
     const kind = answers[0]?.reply.kind;
     if (kind === undefined) return;
     this.respond({

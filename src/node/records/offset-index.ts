@@ -9,7 +9,7 @@ export class OffsetIndex {
   #words = new Int32Array(SLOTS_MIN * 2);
   #count = 0;
 
-  constructor(private readonly isAt: (place: number, key: string) => boolean) {}
+  constructor(private readonly isAt: (offset: number, key: string) => boolean) {}
 
   get bytes(): number {
     return this.#words.byteLength;
@@ -20,25 +20,25 @@ export class OffsetIndex {
     const words = this.#words;
     const mask = words.length - 1;
     for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
-      const place = words[at + 1]! - 1;
-      if (place < 0 || (words[at] === hash && this.isAt(place, key))) return place;
+      const offset = words[at + 1]! - 1;
+      if (offset < 0 || (words[at] === hash && this.isAt(offset, key))) return offset;
     }
   }
 
   /** Adds the offset of a key that is not in the table. Returns false if the probe limit is reached. */
-  add(hash: number, place: number): boolean {
+  add(hash: number, offset: number): boolean {
     if (this.#count * 4 >= this.#words.length) this.#grow();
-    if (!enter(this.#words, hash, place, PROBES_MAX)) return false;
+    if (!enter(this.#words, hash, offset, PROBES_MAX)) return false;
     this.#count += 1;
     return true;
   }
 
   /** Removes an entry and shifts later entries of the probe sequence back, so that lookups still find them. */
-  remove(hash: number, place: number): void {
+  remove(hash: number, offset: number): void {
     const words = this.#words;
     const mask = words.length - 1;
     let free = (hash << 1) & mask;
-    while (words[free + 1] !== place + 1) free = (free + 2) & mask;
+    while (words[free + 1] !== offset + 1) free = (free + 2) & mask;
     for (let next = (free + 2) & mask; words[next + 1] !== 0; next = (next + 2) & mask) {
       if (((next - (words[next]! << 1)) & mask) < ((next - free) & mask)) continue;
       words[free] = words[next]!;
@@ -57,12 +57,12 @@ export class OffsetIndex {
   }
 }
 
-function enter(words: Int32Array, hash: number, place: number, stepsMax: number): boolean {
+function enter(words: Int32Array, hash: number, offset: number, stepsMax: number): boolean {
   for (let step = 0; step < stepsMax; step += 1) {
     const at = ((hash + step) << 1) & (words.length - 1);
     if (words[at + 1] !== 0) continue;
     words[at] = hash;
-    words[at + 1] = place + 1;
+    words[at + 1] = offset + 1;
     return true;
   }
   return false;

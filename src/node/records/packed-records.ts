@@ -43,7 +43,7 @@ export class PackedRecords {
   readonly #blocks: Block[] = [];
   readonly #blockLines: number;
   readonly #ringLines: number;
-  readonly #index = new OffsetIndex((place, key) => this.#isAt(place, key));
+  readonly #index = new OffsetIndex((offset, key) => this.#isAt(offset, key));
   /**
    * Ring buffer positions, in 64-byte lines: `#head` is where the next entry goes and `#tail` is the oldest entry. Both
    * only grow, and are taken modulo the buffer size.
@@ -68,7 +68,7 @@ export class PackedRecords {
     bytesMax: number,
     private readonly codec: RecordCodec,
     private readonly seed: number,
-    private readonly leaves: (place: number) => void,
+    private readonly leaves: (offset: number) => void,
   ) {
     const lines = Math.min(Math.floor(bytesMax / LINE_BYTES), RING_LINES_MAX);
     this.#blockLines = Math.min(BLOCK_LINES, lines);
@@ -87,42 +87,42 @@ export class PackedRecords {
     return (this.#lastOffset = this.#index.find(key, this.#lastHash));
   }
 
-  keyAt(place: number): string {
-    const from = (wordAt(place) + HEAD_WORDS) * 2;
-    const units = this.#blockOf(place).units.subarray(from, from + this.#word(place, KEY_LENGTH));
+  keyAt(offset: number): string {
+    const from = (wordAt(offset) + HEAD_WORDS) * 2;
+    const units = this.#blockOf(offset).units.subarray(from, from + this.#word(offset, KEY_LENGTH));
     return Reflect.apply(String.fromCharCode, undefined, units) as string;
   }
 
-  recordAt(place: number, reading: RecordReadMode): ReplicaRecord {
-    const { words, bytes } = this.#blockOf(place);
-    const at = wordAt(place);
+  recordAt(offset: number, reading: RecordReadMode): ReplicaRecord {
+    const { words, bytes } = this.#blockOf(offset);
+    const at = wordAt(offset);
     const from = recordStart(at, words[at + KEY_LENGTH]!);
     return this.codec.read(bytes, from, from + words[at + RECORD_LENGTH]!, reading);
   }
 
-  acceptedAt(place: number): Ballot {
+  acceptedAt(offset: number): Ballot {
     return this.codec.readAccepted(
-      this.#blockOf(place).bytes,
-      recordStart(wordAt(place), this.#word(place, KEY_LENGTH)),
+      this.#blockOf(offset).bytes,
+      recordStart(wordAt(offset), this.#word(offset, KEY_LENGTH)),
     );
   }
 
-  commitAt(place: number): number {
-    return this.#blockOf(place).numbers[wordAt(place) / 2]!;
+  commitAt(offset: number): number {
+    return this.#blockOf(offset).numbers[wordAt(offset) / 2]!;
   }
 
   /** Inserts or replaces a record. Returns false, and leaves the key absent, if the record cannot be stored. */
   put(key: string, record: ReplicaRecord, commit: number): boolean {
     const length = this.codec.sizeOf(record);
     const lines = Math.ceil((recordStart(0, key.length) + length) / LINE_BYTES);
-    let place = this.offsetOf(key);
-    if (place < 0 || this.#word(place, SIZE) < lines) {
-      if (place >= 0) this.#vacate(place);
-      place = this.#lastOffset = this.#add(key, this.#lastHash, lines);
-      if (place < 0) return false;
+    let offset = this.offsetOf(key);
+    if (offset < 0 || this.#word(offset, SIZE) < lines) {
+      if (offset >= 0) this.#vacate(offset);
+      offset = this.#lastOffset = this.#add(key, this.#lastHash, lines);
+      if (offset < 0) return false;
     }
-    const { numbers, words, bytes } = this.#blockOf(place);
-    const at = wordAt(place);
+    const { numbers, words, bytes } = this.#blockOf(offset);
+    const at = wordAt(offset);
     numbers[at / 2] = commit;
     words[at + RECORD_LENGTH] = length;
     this.codec.write(record, bytes, recordStart(at, key.length));
@@ -130,30 +130,30 @@ export class PackedRecords {
   }
 
   delete(key: string): void {
-    const place = this.offsetOf(key);
-    if (place >= 0) this.#vacate(place);
+    const offset = this.offsetOf(key);
+    if (offset >= 0) this.#vacate(offset);
     this.#lastOffset = -1;
   }
 
   /** Yields all keys. The buffer must not be modified during the iteration. */
   *keys(): Generator<string> {
     for (let line = this.#tail; line < this.#head; line += this.#word(line % this.#ringLines, SIZE)) {
-      const place = line % this.#ringLines;
-      if (this.#word(place, RECORD_LENGTH) > 0) yield this.keyAt(place);
+      const offset = line % this.#ringLines;
+      if (this.#word(offset, RECORD_LENGTH) > 0) yield this.keyAt(offset);
     }
   }
 
-  #blockOf(place: number): Block {
-    return this.#blocks[Math.floor(place / BLOCK_LINES)]!;
+  #blockOf(offset: number): Block {
+    return this.#blocks[Math.floor(offset / BLOCK_LINES)]!;
   }
 
-  #word(place: number, field: number): number {
-    return this.#blockOf(place).words[wordAt(place) + field]!;
+  #word(offset: number, field: number): number {
+    return this.#blockOf(offset).words[wordAt(offset) + field]!;
   }
 
-  #isAt(place: number, key: string): boolean {
-    const { words, units } = this.#blockOf(place);
-    const at = wordAt(place);
+  #isAt(offset: number, key: string): boolean {
+    const { words, units } = this.#blockOf(offset);
+    const at = wordAt(offset);
     if (words[at + KEY_LENGTH] !== key.length) return false;
     const from = (at + HEAD_WORDS) * 2;
     for (let i = 0; i < key.length; i += 1) if (units[from + i] !== key.charCodeAt(i)) return false;
@@ -162,21 +162,21 @@ export class PackedRecords {
 
   /** Allocates an entry for the key. Returns its offset, or -1 on failure. */
   #add(key: string, hash: number, lines: number): number {
-    const place = this.#hole(lines) ?? this.#atHead(lines);
-    if (place < 0 || !this.#index.add(hash, place)) return -1;
-    const { words, units } = this.#blockOf(place);
-    const at = wordAt(place);
+    const offset = this.#hole(lines) ?? this.#atHead(lines);
+    if (offset < 0 || !this.#index.add(hash, offset)) return -1;
+    const { words, units } = this.#blockOf(offset);
+    const at = wordAt(offset);
     words[at + HASH] = hash;
     words[at + KEY_LENGTH] = key.length;
     for (let i = 0; i < key.length; i += 1) units[(at + HEAD_WORDS) * 2 + i] = key.charCodeAt(i);
-    return place;
+    return offset;
   }
 
-  #vacate(place: number): void {
-    this.#index.remove(this.#word(place, HASH), place);
-    this.#blockOf(place).words[wordAt(place) + RECORD_LENGTH] = 0;
-    const holes = (this.#holes[this.#word(place, SIZE)] ??= []);
-    const afterTail = (place - (this.#tail % this.#ringLines) + this.#ringLines) % this.#ringLines;
+  #vacate(offset: number): void {
+    this.#index.remove(this.#word(offset, HASH), offset);
+    this.#blockOf(offset).words[wordAt(offset) + RECORD_LENGTH] = 0;
+    const holes = (this.#holes[this.#word(offset, SIZE)] ??= []);
+    const afterTail = (offset - (this.#tail % this.#ringLines) + this.#ringLines) % this.#ringLines;
     if (holes.length < HOLES_MAX) holes.push(this.#tail + afterTail);
   }
 
@@ -196,22 +196,22 @@ export class PackedRecords {
     const rest = this.#blockLines - (this.#head % this.#blockLines);
     if (rest < lines) this.#atHead(rest);
     while (this.#head + lines - this.#tail > this.#ringLines) this.#dropOldest();
-    const place = this.#head % this.#ringLines;
-    if (place === this.#blocks.length * this.#blockLines) this.#blocks.push(blockOf(this.#blockLines));
-    const { words } = this.#blockOf(place);
-    words[wordAt(place) + SIZE] = lines;
-    words[wordAt(place) + RECORD_LENGTH] = 0;
+    const offset = this.#head % this.#ringLines;
+    if (offset === this.#blocks.length * this.#blockLines) this.#blocks.push(blockOf(this.#blockLines));
+    const { words } = this.#blockOf(offset);
+    words[wordAt(offset) + SIZE] = lines;
+    words[wordAt(offset) + RECORD_LENGTH] = 0;
     this.#head += lines;
-    return place;
+    return offset;
   }
 
   #dropOldest(): void {
-    const place = this.#tail % this.#ringLines;
-    if (this.#word(place, RECORD_LENGTH) > 0) {
-      this.leaves(place);
-      this.#index.remove(this.#word(place, HASH), place);
+    const offset = this.#tail % this.#ringLines;
+    if (this.#word(offset, RECORD_LENGTH) > 0) {
+      this.leaves(offset);
+      this.#index.remove(this.#word(offset, HASH), offset);
     }
-    this.#tail += this.#word(place, SIZE);
+    this.#tail += this.#word(offset, SIZE);
   }
 }
 
@@ -226,8 +226,8 @@ function blockOf(lines: number): Block {
 }
 
 /** Returns the index of an entry's first word within its block. */
-function wordAt(place: number): number {
-  return (place & (BLOCK_LINES - 1)) * LINE_WORDS;
+function wordAt(offset: number): number {
+  return (offset & (BLOCK_LINES - 1)) * LINE_WORDS;
 }
 
 /** Returns the byte offset of the record in the entry that starts at word `at`. */

@@ -36,9 +36,9 @@ export class RecordTable {
     codec: RecordCodec,
     seed: number,
   ) {
-    this.#packed = new PackedRecords(bytesMax * PACKED_SHARE, codec, seed | 0, (place) => {
-      if (!this.#isEvictable(this.#packed.commitAt(place)))
-        this.#keep(this.#packed.keyAt(place), this.#entryAt(place, 'whole'));
+    this.#packed = new PackedRecords(bytesMax * PACKED_SHARE, codec, seed | 0, (offset) => {
+      if (!this.#isEvictable(this.#packed.commitAt(offset)))
+        this.#keep(this.#packed.keyAt(offset), this.#entryAt(offset, 'whole'));
     });
   }
 
@@ -47,8 +47,8 @@ export class RecordTable {
   }
 
   get(key: string, reading: RecordReadMode = 'whole'): CachedRecord | undefined {
-    const place = this.#packed.offsetOf(key);
-    if (place >= 0) return this.#entryAt(place, reading);
+    const offset = this.#packed.offsetOf(key);
+    if (offset >= 0) return this.#entryAt(offset, reading);
     const entry = this.#take(key);
     if (entry === undefined) return undefined;
     this.#keep(key, entry);
@@ -57,8 +57,8 @@ export class RecordTable {
 
   /** Returns the accepted ballot without decoding the record, or undefined unless the record is packed and durable. */
   durablyAccepted(key: string): Ballot | undefined {
-    const place = this.#packed.offsetOf(key);
-    return place < 0 || this.#packed.commitAt(place) > this.durable ? undefined : this.#packed.acceptedAt(place);
+    const offset = this.#packed.offsetOf(key);
+    return offset < 0 || this.#packed.commitAt(offset) > this.durable ? undefined : this.#packed.acceptedAt(offset);
   }
 
   set(key: string, record: ReplicaRecord, commit = 0): void {
@@ -82,8 +82,8 @@ export class RecordTable {
     yield* Array.from(this.#objects.keys());
   }
 
-  #entryAt(place: number, reading: RecordReadMode): CachedRecord {
-    return this.#entryOf(this.#packed.recordAt(place, reading), this.#packed.commitAt(place));
+  #entryAt(offset: number, reading: RecordReadMode): CachedRecord {
+    return this.#entryOf(this.#packed.recordAt(offset, reading), this.#packed.commitAt(offset));
   }
 
   #entryOf(record: ReplicaRecord, commit: number): CachedRecord {

@@ -19,7 +19,7 @@ interface AntiEntropyDeps {
   readonly trees: MerkleIndex;
   readonly keyRepair: KeyRepair;
   readonly ring: Ring;
-  readonly marks: RepairWatermarks;
+  readonly watermarks: RepairWatermarks;
 }
 
 export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
@@ -36,26 +36,26 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
    * For a policy change, finds every key that differs from this peer and rewrites its current value on all replicas by
    * consensus (docs/protocol.md rule 19). `done` receives whether all succeeded, and the number of differing keys.
    */
-  settleAll(peer: string, done: (whole: boolean, keys: number) => void): RunningComparison {
-    const { context, trees, keyRepair } = this.parts;
+  settleAll(peer: string, done: (isComplete: boolean, keys: number) => void): RunningComparison {
+    const { context, trees, keyRepair } = this.deps;
     const { isComplete } = trees.forest;
     let keys = 0;
     const settlesOf = ({ push, pull }: LeafDifference): RepairAction[] => {
       const differing = [...push, ...pull];
       keys += differing.length;
-      return differing.map(({ key }) => (mended) => {
-        keyRepair.settle(key, undefined, mended, true);
+      return differing.map(({ key }) => (repaired) => {
+        keyRepair.settle(key, undefined, repaired, true);
       });
     };
     const comparison = new TreeComparison({
       context,
       trees,
       peer,
-      isMeant: sharedBy(context.self.node, peer),
+      isSelected: sharedBy(context.self.node, peer),
       youngFrom: Infinity,
       repairsOf: settlesOf,
       // If the trees were still being built, the comparison may have missed keys.
-      onEnd: (whole) => done(whole && isComplete, keys),
+      onEnd: (isFinished) => done(isFinished && isComplete, keys),
     });
     comparison.begin();
     return comparison;
@@ -76,7 +76,7 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   }
 
   stats() {
-    const { trees, keyRepair } = this.parts;
+    const { trees, keyRepair } = this.deps;
     const { pushed, pulled, settled } = keyRepair.counts;
     return {
       treesComplete: trees.forest.isComplete,
@@ -94,57 +94,57 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   /** Queues a Merkle tree comparison with every peer and schedules the next anti-entropy run. */
   #round(): void {
     if (this.isStopped) return;
-    const { ring, context } = this.parts;
+    const { ring, context } = this.deps;
     for (const peer of ring.othersThan(context.self.node)) if (!this.#waiting.includes(peer)) this.#waiting.push(peer);
     this.#next();
     this.later(ANTI_ENTROPY_PERIOD_MS, () => this.#round());
   }
 
   #next(): void {
-    if (this.#current !== undefined || this.isStopped || !this.parts.trees.forest.isComplete) return;
+    if (this.#current !== undefined || this.isStopped || !this.deps.trees.forest.isComplete) return;
     const peer = this.#waiting.shift();
     if (peer === undefined) return;
-    if (!this.parts.context.links.reachable(peer)) {
+    if (!this.deps.context.links.reachable(peer)) {
       this.#next();
       return;
     }
-    const { context, trees, marks } = this.parts;
+    const { context, trees, watermarks } = this.deps;
     const youngFrom = context.clock.physicalMicros() - ANTI_ENTROPY_YOUNG_MS * 1_000;
-    const onEnd = (whole: boolean): void => {
+    const onEnd = (isComplete: boolean): void => {
       this.#current = undefined;
-      marks.comparisonEnds(peer, whole);
-      if (whole) this.#onComplete(peer);
+      watermarks.comparisonEnds(peer, isComplete);
+      if (isComplete) this.#onComplete(peer);
       context.clock.defer(() => {
         this.#next();
       });
     };
     const repairsOf = (difference: LeafDifference): RepairAction[] => this.#repairsOf(peer, difference);
-    const isMeant = sharedBy(context.self.node, peer);
-    const comparison = new TreeComparison({ context, trees, peer, isMeant, youngFrom, repairsOf, onEnd });
+    const isSelected = sharedBy(context.self.node, peer);
+    const comparison = new TreeComparison({ context, trees, peer, isSelected, youngFrom, repairsOf, onEnd });
     this.#current = { peer, comparison };
-    marks.comparisonBegins(peer, youngFrom);
+    watermarks.comparisonBegins(peer, youngFrom);
     comparison.begin();
   }
 
   #repairsOf(peer: string, { push, pull }: LeafDifference): RepairAction[] {
-    const { keyRepair } = this.parts;
+    const { keyRepair } = this.deps;
     const pushes = push.map(
       ({ key }): RepairAction =>
-        (mended) =>
-          keyRepair.push(peer, key, mended),
+        (repaired) =>
+          keyRepair.push(peer, key, repaired),
     );
     const pulls = pull.map(
       ({ key }): RepairAction =>
-        (mended) =>
-          keyRepair.pull(peer, key, mended),
+        (repaired) =>
+          keyRepair.pull(peer, key, repaired),
     );
     return [...pushes, ...pulls];
   }
 
   #onComplete(peer: string): void {
-    this.parts.context.replica.note(watermarksEntry(this.parts.marks));
+    this.deps.context.replica.writeMetadata(watermarksEntry(this.deps.watermarks));
     this.#complete += 1;
-    this.#comparedAtMs.set(peer, Math.floor(this.parts.context.clock.physicalMicros() / 1_000));
+    this.#comparedAtMs.set(peer, Math.floor(this.deps.context.clock.physicalMicros() / 1_000));
   }
 }
 

@@ -29,7 +29,7 @@ import { LocalConflictLedger } from './conflict-ledger.js';
 import { watermarksEntry, type PersistentMetadata } from '../replica/persistent-metadata.js';
 import { PolicyManager } from './policy-manager.js';
 import type { RecordChange, RecordStep, RecordWatcher } from '../replica/record-watcher.js';
-import type { Hinting } from '../requests/lww-call.js';
+import type { HintSender } from '../requests/lww-call.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import { TombstoneCollector } from './tombstone-collector.js';
 import { MerkleIndex } from './merkle-index.js';
@@ -50,14 +50,14 @@ interface BackgroundDeps {
   readonly calls: () => number;
   readonly transferLimits: TransferLimits | undefined;
   /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
-  readonly onStand: (stand: PolicyState) => void;
+  readonly onPolicyState: (policyState: PolicyState) => void;
   /** Called if the store cannot be read. */
   readonly onFatal: (error: Error) => void;
   /** Executes a read or write that the node itself issues. */
   readonly execute: Kv['execute'];
 }
 
-export class BackgroundTasks implements RecordWatcher, Hinting {
+export class BackgroundTasks implements RecordWatcher, HintSender {
   readonly #deps: BackgroundDeps;
   readonly #watermarks: RepairWatermarks;
   readonly throttle: TransferThrottle;
@@ -72,23 +72,30 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
   /** The tasks, in the order in which they are started and stopped. */
   readonly #tasks: readonly { start(): void; stop(): void }[];
 
-  constructor(parts: BackgroundDeps) {
-    const { context, ring, store, codec, memory, onStand } = parts;
-    this.#deps = parts;
-    this.#watermarks = new RepairWatermarks(memory.marks);
+  constructor(deps: BackgroundDeps) {
+    const { context, ring, store, codec, memory, onPolicyState } = deps;
+    this.#deps = deps;
+    this.#watermarks = new RepairWatermarks(memory.watermarks);
     // Building the Merkle trees is urgent, because a restarted peer needs them to catch up.
     const isUrgent = (): boolean => !ring.isCopying || !this.trees.forest.isComplete;
-    this.throttle = new TransferThrottle(context.clock, parts.calls, isUrgent, parts.transferLimits);
-    this.trees = new MerkleIndex({ ...parts, throttle: this.throttle });
+    this.throttle = new TransferThrottle(context.clock, deps.calls, isUrgent, deps.transferLimits);
+    this.trees = new MerkleIndex({ ...deps, throttle: this.throttle });
     this.keyRepair = new KeyRepair(context, ring);
     this.#hints = new HintedHandoff({ context, store, codec, keyRepair: this.keyRepair });
     this.#ledger = new LocalConflictLedger({ context, store, codec });
-    this.#collector = new TombstoneCollector({ context, ring, store, graceMs: parts.graceMs });
-    this.#sweeper = new ExpirySweeper({ context, ring, store, execute: parts.execute });
+    this.#collector = new TombstoneCollector({ context, ring, store, graceMs: deps.graceMs });
+    this.#sweeper = new ExpirySweeper({ context, ring, store, execute: deps.execute });
     const [trees, marks, keyRepair, hints] = [this.trees, this.#watermarks, this.keyRepair, this.#hints];
-    this.#antiEntropy = new AntiEntropy({ context, trees, keyRepair, ring, marks });
+    this.#antiEntropy = new AntiEntropy({ context, trees, keyRepair, ring, watermarks: marks });
     const antiEntropy = this.#antiEntropy;
-    this.policy = new PolicyManager({ context, ring, stand: memory.stand, hints, antiEntropy, onStand });
+    this.policy = new PolicyManager({
+      context,
+      ring,
+      policyState: memory.policyState,
+      hints,
+      antiEntropy,
+      onPolicyState,
+    });
     this.#tasks = [this.#sweeper, antiEntropy, hints, this.#ledger, this.#collector, this.policy];
   }
 
@@ -109,12 +116,12 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     const { ring, context } = this.#deps;
     const { key, before, after } = change;
     if (before.accepted !== after.accepted)
-      this.#ledger.changed(change, this.#watermarks.until(ring.homeReplicas(key), context.self.node));
+      this.#ledger.changed(change, this.#watermarks.until(ring.replicasOf(key), context.self.node));
     this.trees.trackAhead(key, after);
-    this.followed(change);
+    this.ownerWriteApplied(change);
   }
 
-  followed(step: RecordStep): void {
+  ownerWriteApplied(step: RecordStep): void {
     const { context } = this.#deps;
     const { before, after, from } = step;
     this.trees.changed(step);
@@ -122,7 +129,7 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     this.#sweeper.changed(step);
     if (before.accepted === after.accepted) return;
     if (this.#watermarks.accepted(after.accepted.time, from === context.self.node ? null : from))
-      context.replica.note(watermarksEntry(this.#watermarks));
+      context.replica.writeMetadata(watermarksEntry(this.#watermarks));
   }
 
   summarize(): SummaryChange | undefined {
@@ -176,8 +183,8 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
         answerStream({ ...this.#deps, trees: this.trees }, request, done);
         return;
       case 'policy':
-        this.policy.hear(request.stand, (stand) => {
-          done({ kind: 'policy', stand });
+        this.policy.adopt(request.policyState, (policyState) => {
+          done({ kind: 'policy', policyState });
         });
         return;
       case 'acknowledged':
@@ -204,8 +211,15 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     return ring.fallbacks(key, (node) => context.links.reachable(node), count);
   }
 
-  hint(keeper: string, target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
-    requestFromPeer(this.#deps.context, keeper, { kind: 'hint', target, key, ballot, state }, 'hinted', (reply) => {
+  hint(
+    fallback: string,
+    target: string,
+    key: string,
+    ballot: Ballot,
+    state: State,
+    done: (kept: boolean) => void,
+  ): void {
+    requestFromPeer(this.#deps.context, fallback, { kind: 'hint', target, key, ballot, state }, 'hinted', (reply) => {
       done(reply?.kept === true);
     });
   }
@@ -228,11 +242,11 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
    * Returns policy and repair statistics. `learnt` is the number of records fetched during catch-up, which is added to
    * the repair counts.
    */
-  state(learnt: number): Pick<NodeState, 'stand' | 'repair'> {
-    const { stand, settlingProgress } = this.policy;
+  state(learnt: number): Pick<NodeState, 'policyState' | 'repair'> {
+    const { policyState, settlingProgress } = this.policy;
     const repaired = this.#antiEntropy.stats();
     return {
-      stand: { ...stand, settlingProgress },
+      policyState: { ...policyState, settlingProgress },
       repair: {
         ...repaired,
         pulled: repaired.pulled + learnt,

@@ -54,18 +54,18 @@ function readRemaining(
     // gaps.
     if (failure !== undefined || bytes > BYTES_MAX) return ended();
     const key = keys[index]!;
-    const take = (whole: FullRead | FulcrumError): void => {
-      if (whole instanceof FulcrumError) failure = whole;
+    const take = (fullRead: FullRead | FulcrumError): void => {
+      if (fullRead instanceof FulcrumError) failure = fullRead;
       else {
-        found[index] = whole.record;
-        bytes += whole.record?.state?.size ?? 0;
+        found[index] = fullRead.record;
+        bytes += fullRead.record?.state?.size ?? 0;
         // Look up the replicas again, because a rebalance may have moved the key during the read.
-        for (const home of ring.homeReplicas(key)) if (!whole.answered.includes(home)) missing.add(home);
+        for (const replica of ring.replicasOf(key)) if (!fullRead.answered.includes(replica)) missing.add(replica);
       }
       ended();
     };
     const known = agreed.get(key);
-    if (known === undefined) readFullRecord(execute, ring.homeReplicas(key).length, key, 'ALL', take);
+    if (known === undefined) readFullRecord(execute, ring.replicasOf(key).length, key, 'ALL', take);
     else take({ record: backupRecord(known.record.accepted, known.record.state!), answered: known.answered });
   };
   forEachLimited([...keys.keys()], CONCURRENCY, read, () => {
@@ -83,7 +83,7 @@ function readFullRecord(
   replicas: number,
   key: string,
   level: Level,
-  done: (whole: FullRead | FulcrumError) => void,
+  done: (fullRead: FullRead | FulcrumError) => void,
 ): void {
   execute({ kind: 'get', key, level, allowStale: false, timeoutMs: TIMEOUT_MS, whole: true }, (reply) => {
     if (reply.kind === 'value' && reply.receipt.replicas.length >= majority(replicas)) {

@@ -77,27 +77,27 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
   reordered({ key, ballot, state, base }: Pick<AcceptMessage, 'key' | 'ballot' | 'state' | 'base'>): void {
     if (base === undefined) return;
     for (const { name } of this.#reordered.addWrite(key, { ballot, base, isLww: state.blind })) {
-      this.parts.context.replica.note({ space: 'conflict', name, bytes: null });
+      this.deps.context.replica.writeMetadata({ space: 'conflict', name, bytes: null });
       this.kept -= 1;
     }
   }
 
   /** Lists a page of conflicts in key order after the cursor `after`. `done` also receives the next cursor. */
   list(after: string, limit: number, done: ConflictsDone): void {
-    this.parts.store.notes('conflict', '', after, limit, (error, notes) => {
-      const conflicts = notes.map((note) => this.#unpacked(note)).filter((conflict) => conflict !== undefined);
-      done(error, conflicts, notes.length === limit ? notes.at(-1)!.name : undefined);
+    this.deps.store.metadata('conflict', '', after, limit, (error, metadata) => {
+      const conflicts = metadata.map((entry) => this.#unpacked(entry)).filter((conflict) => conflict !== undefined);
+      done(error, conflicts, metadata.length === limit ? metadata.at(-1)!.name : undefined);
     });
   }
 
   #judge(key: string, loser: Held, winner: Held, evidence: Evidence): void {
-    const fate = classifyOverwrite(loser, winner, evidence);
-    if (fate === 'superseded') return;
+    const verdict = classifyOverwrite(loser, winner, evidence);
+    if (verdict === 'superseded') return;
     const name = conflictName(key, loser.state.version);
     const possible = { name, loser: loser.ballot, writtenAt: writtenAt(loser.state), winner: winner.ballot };
-    if (fate === 'possible' && !this.#reordered.addConflict(key, possible)) return;
-    const { self, clock } = this.parts.context;
-    const seen = { key, loser, winner, certain: fate === 'certain', node: self.node, now: clock.physicalMicros() };
+    if (verdict === 'possible' && !this.#reordered.addConflict(key, possible)) return;
+    const { self, clock } = this.deps.context;
+    const seen = { key, loser, winner, certain: verdict === 'certain', node: self.node, now: clock.physicalMicros() };
     this.#record(conflictOf(seen));
   }
 
@@ -106,49 +106,53 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
    * discarded version is merged in afterwards.
    */
   #record(conflict: Conflict): void {
-    const { context, store, codec } = this.parts;
+    const { context, store, codec } = this.deps;
     const name = conflictName(conflict.key, conflict.discarded.version);
     this.recorded += 1;
-    context.replica.note({ space: 'conflict', name, bytes: codec.packConflict(conflict) });
-    store.notes('conflict', name, '', 1, (error, [known]) => {
+    context.replica.writeMetadata({ space: 'conflict', name, bytes: codec.packConflict(conflict) });
+    store.metadata('conflict', name, '', 1, (error, [known]) => {
       const other = error === null && known?.name === name ? this.#unpacked(known) : undefined;
       const isOwn = other?.seenAt === conflict.seenAt;
       if (other === undefined || isOwn) this.kept += 1;
       if (other === undefined || isOwn) return;
-      context.replica.note({ space: 'conflict', name, bytes: codec.packConflict(mergeConflicts(other, conflict)) });
+      context.replica.writeMetadata({
+        space: 'conflict',
+        name,
+        bytes: codec.packConflict(mergeConflicts(other, conflict)),
+      });
     });
   }
 
   /** Counts the conflict entries that were stored before startup. */
   #count(after: string): void {
-    this.parts.store.notes('conflict', '', after, PAGE, (error, notes) => {
+    this.deps.store.metadata('conflict', '', after, PAGE, (error, metadata) => {
       if (this.isStopped || error !== null) return;
-      this.kept += notes.length;
-      if (notes.length === PAGE) this.#count(notes.at(-1)!.name);
+      this.kept += metadata.length;
+      if (metadata.length === PAGE) this.#count(metadata.at(-1)!.name);
     });
   }
 
   #sweep(after: string): void {
-    const { context, store } = this.parts;
-    store.notes('conflict', '', after, PAGE, (error, notes) => {
+    const { context, store } = this.deps;
+    store.metadata('conflict', '', after, PAGE, (error, metadata) => {
       if (this.isStopped || error !== null) return;
       const now = context.clock.physicalMicros();
-      for (const note of notes) {
-        const conflict = this.#unpacked(note);
+      for (const entry of metadata) {
+        const conflict = this.#unpacked(entry);
         if (conflict !== undefined && !isOutdated(conflict, now)) continue;
-        context.replica.note({ space: 'conflict', name: note.name, bytes: null });
+        context.replica.writeMetadata({ space: 'conflict', name: entry.name, bytes: null });
         this.kept -= 1;
       }
-      if (notes.length === PAGE) this.#sweep(notes.at(-1)!.name);
+      if (metadata.length === PAGE) this.#sweep(metadata.at(-1)!.name);
     });
   }
 
   #unpacked({ bytes, name }: MetadataEntry): Conflict | undefined {
     try {
-      return this.parts.codec.unpackConflict(bytes);
+      return this.deps.codec.unpackConflict(bytes);
     } catch (error) {
       const reason = messageOf(error);
-      this.parts.context.log.error({ reason, name }, 'an entry of the conflict ledger is damaged');
+      this.deps.context.log.error({ reason, name }, 'an entry of the conflict ledger is damaged');
       return undefined;
     }
   }

@@ -28,7 +28,7 @@ interface ExpirySweeperDeps {
 const RETRY_MS_PER_VALUE = 5;
 
 export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
-  readonly #passes = new IndexPasses(this.parts.context, RETRY_MS_PER_VALUE);
+  readonly #passes = new IndexPasses(this.deps.context, RETRY_MS_PER_VALUE);
   #outdated: Expiry[] = [];
   /** Number of expired values replaced with tombstones since startup. */
   swept = 0;
@@ -42,13 +42,13 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   }
 
   #run(): void {
-    const until = Math.floor(this.parts.context.links.now());
+    const until = Math.floor(this.deps.context.links.now());
     this.#passes.begin(until, (pass) => this.#readPage(pass, { expiresAt: pass.from, key: '' }));
   }
 
   #readPage(pass: IndexPass, after: Expiry): void {
     if (this.isStopped) return;
-    const { store, context } = this.parts;
+    const { store, context } = this.deps;
     store.expiring(after, pass.until, SWEEP_BATCH, (error, expiries) => {
       if (this.isStopped) return;
       if (error !== null) {
@@ -68,7 +68,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   }
 
   #visit(expiry: Expiry, done: () => void): void {
-    this.parts.context.replica.durable(expiry.key, (record) => {
+    this.deps.context.replica.durable(expiry.key, (record) => {
       if (!matchesExpiry(record, expiry)) {
         this.#outdated.push(expiry);
         return done();
@@ -82,13 +82,13 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
 
   /** Whether this node is the key's first reachable replica. */
   #isFirst(key: string): boolean {
-    const { ring, context } = this.parts;
+    const { ring, context } = this.deps;
     const { node } = context.self;
-    return ring.homeReplicas(key).find((id) => id === node || context.links.reachable(id)) === node;
+    return ring.replicasOf(key).find((id) => id === node || context.links.reachable(id)) === node;
   }
 
   #sweep(key: string, version: Version, done: () => void): void {
-    const { context, execute } = this.parts;
+    const { context, execute } = this.deps;
     const operation = makeOperation(context.mint.mint(key, context.links.now()), 'consensus', {
       kind: 'delete',
       expect: version,
@@ -105,7 +105,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
    * removal is queued, so the entry of a newly written value is never lost.
    */
   #forget(): void {
-    const { context, store } = this.parts;
+    const { context, store } = this.deps;
     const outdated: Expiry[] = [];
     for (const expiry of this.#outdated.splice(0)) {
       context.replica.newest(expiry.key, (record) => {

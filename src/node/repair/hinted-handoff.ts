@@ -44,16 +44,16 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
 
   /** Stores a hint. `done` receives true once it is durable, or false if the target's size limit is exceeded. */
   keep(target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
-    const { clock, replica } = this.parts.context;
+    const { clock, replica } = this.deps.context;
     const storedAtMs = Math.floor(clock.physicalMicros() / 1_000);
-    const bytes = this.parts.codec.packHint({ target, key, ballot, state, storedAtMs });
+    const bytes = this.deps.codec.packHint({ target, key, ballot, state, storedAtMs });
     switch (this.#index.add(target, { key, ballot, bytes: bytes.length, storedAtMs })) {
       case 'overflow':
-        replica.note(noteOf(target, key, null));
+        replica.writeMetadata(hintEntry(target, key, null));
         done(false);
         return;
       case 'store':
-        replica.note(noteOf(target, key, bytes));
+        replica.writeMetadata(hintEntry(target, key, bytes));
         break;
       case 'known':
     }
@@ -71,7 +71,8 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
 
   /** Drops all hints for a node, after its removal or during a policy change (docs/protocol.md rule 19). */
   forget(target: string): void {
-    for (const { key } of this.#index.forget(target)) this.parts.context.replica.note(noteOf(target, key, null));
+    for (const { key } of this.#index.forget(target))
+      this.deps.context.replica.writeMetadata(hintEntry(target, key, null));
   }
 
   /** Returns the number and size of the hints stored for a node. */
@@ -81,7 +82,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   }
 
   #step(target: string, batchBytes: number): void {
-    const { clock, links, replica } = this.parts.context;
+    const { clock, links, replica } = this.deps.context;
     if (this.isStopped || !links.reachable(target)) {
       this.#draining.delete(target);
       return;
@@ -112,10 +113,10 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   }
 
   #deliver(target: string, hint: Hint, done: (delivered: boolean) => void): void {
-    const { context } = this.parts;
+    const { context } = this.deps;
     const ended = (delivered: boolean): void => {
       const isGone = this.#index.ended(target, hint.key, hint.ballot, delivered ? 'delivered' : 'failed');
-      if (isGone) context.replica.note(noteOf(target, hint.key, null));
+      if (isGone) context.replica.writeMetadata(hintEntry(target, hint.key, null));
       if (delivered) this.delivered += 1;
       done(delivered);
     };
@@ -124,47 +125,47 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
         context.log.warn({ error: error.message }, 'could not read a write stored for hinted handoff');
         ended(false);
       } else if (kept === undefined) ended(true);
-      else this.parts.keyRepair.handOff(target, kept.key, kept, ended);
+      else this.deps.keyRepair.handOff(target, kept.key, kept, ended);
     });
   }
 
   /** Reads a hint from the store. Passes undefined if it is missing or corrupt. */
   #read(target: string, hint: Hint, use: (error: Error | null, kept: StoredHint | undefined) => void): void {
-    const name = noteName(target, hint.key);
-    this.parts.store.notes('hint', name, '', 1, (error, notes) => {
-      const note = notes[0];
-      use(error, note?.name === name ? this.#unpacked(note.bytes) : undefined);
+    const name = hintName(target, hint.key);
+    this.deps.store.metadata('hint', name, '', 1, (error, metadata) => {
+      const entry = metadata[0];
+      use(error, entry?.name === name ? this.#unpacked(entry.bytes) : undefined);
     });
   }
 
   #load(after: string): void {
-    this.parts.store.notes('hint', '', after, PAGE, (error, notes) => {
+    this.deps.store.metadata('hint', '', after, PAGE, (error, metadata) => {
       if (this.isStopped) return;
       if (error !== null)
-        this.parts.context.log.warn({ error: error.message }, 'could not load the writes stored for hinted handoff');
-      for (const { bytes } of notes) {
+        this.deps.context.log.warn({ error: error.message }, 'could not load the writes stored for hinted handoff');
+      for (const { bytes } of metadata) {
         const kept = this.#unpacked(bytes);
         if (kept !== undefined) this.#index.add(kept.target, { ...kept, bytes: bytes.length });
       }
-      if (notes.length === PAGE) this.#load(notes.at(-1)!.name);
+      if (metadata.length === PAGE) this.#load(metadata.at(-1)!.name);
     });
   }
 
   #unpacked(bytes: Uint8Array): StoredHint | undefined {
     try {
-      return this.parts.codec.unpackHint(bytes);
+      return this.deps.codec.unpackHint(bytes);
     } catch (error) {
       const reason = messageOf(error);
-      this.parts.context.log.error({ reason }, 'a stored hint is damaged; anti-entropy will repair the key instead');
+      this.deps.context.log.error({ reason }, 'a stored hint is damaged; anti-entropy will repair the key instead');
       return undefined;
     }
   }
 
   /** Drops expired hints and hints for removed nodes, and retries the delivery of all others. */
   #sweep(): void {
-    const { clock, replica, ring } = this.parts.context;
+    const { clock, replica, ring } = this.deps.context;
     for (const { target, hint } of this.#index.expired(Math.floor(clock.physicalMicros() / 1_000))) {
-      replica.note(noteOf(target, hint.key, null));
+      replica.writeMetadata(hintEntry(target, hint.key, null));
       this.expired += 1;
     }
     for (const target of this.#index.targets()) {
@@ -175,10 +176,10 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   }
 }
 
-function noteName(target: string, key: string): string {
+function hintName(target: string, key: string): string {
   return `${target}\n${key}`;
 }
 
-function noteOf(target: string, key: string, bytes: Uint8Array | null): MetadataChange {
-  return { space: 'hint', name: noteName(target, key), bytes };
+function hintEntry(target: string, key: string, bytes: Uint8Array | null): MetadataChange {
+  return { space: 'hint', name: hintName(target, key), bytes };
 }

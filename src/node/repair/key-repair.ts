@@ -69,10 +69,10 @@ export class KeyRepair {
 
   /**
    * Makes the key's replicas agree by rewriting its newest value in a consensus round. This node must be a replica
-   * (docs/protocol.md rule 16). With `byAll`, every replica must take part, not only a majority (rule 19).
+   * (docs/protocol.md rule 16). With `requiresAll`, every replica must take part, not only a majority (rule 19).
    */
-  settle(key: string, seed: Seed | undefined, done: (settled: boolean) => void, byAll = false): void {
-    this.settled(key, seed, (record) => done(record !== undefined), byAll);
+  settle(key: string, seed: Seed | undefined, done: (settled: boolean) => void, requiresAll = false): void {
+    this.settled(key, seed, (record) => done(record !== undefined), requiresAll);
   }
 
   /**
@@ -83,14 +83,14 @@ export class KeyRepair {
     key: string,
     seed: Seed | undefined,
     done: (record: TransferredRecord | undefined) => void,
-    byAll = false,
+    requiresAll = false,
   ): void {
-    const homes = this.ring.homeReplicas(key);
+    const replicas = this.ring.replicasOf(key);
     const { self, clock } = this.context;
-    if (!homes.includes(self.node)) return done(undefined);
-    const promises = byAll ? homes.length : undefined;
+    if (!replicas.includes(self.node)) return done(undefined);
+    const promises = requiresAll ? replicas.length : undefined;
     const deadlineMs = clock.monotonicMs() + TOTAL_TIMEOUT_MS;
-    const plan = { key, homes, seed, mustHear: self.node, promises, waitForAll: true, deadlineMs };
+    const plan = { key, replicas, seed, requiredReplica: self.node, promises, waitForAll: true, deadlineMs };
     new SlowPath(this.context, plan, (proposer) => {
       if (proposer === undefined || proposer.failure !== undefined) return done(undefined);
       const { ballot, state } = proposer.chosen;

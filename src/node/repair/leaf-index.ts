@@ -10,9 +10,9 @@ import { forEachLimited } from './for-each-limited.js';
 
 export interface LeafIndexDeps {
   readonly context: Pick<CoordinatorContext, 'clock'> & {
-    readonly replica: Pick<CoordinatorContext['replica'], 'note' | 'whenWritten'>;
+    readonly replica: Pick<CoordinatorContext['replica'], 'writeMetadata' | 'whenWritten'>;
   };
-  readonly store: Pick<Store, 'notes'>;
+  readonly store: Pick<Store, 'metadata'>;
   /** The fraction of {@link LEAF_CACHE_BYTES_MAX} to use. Default: 1. */
   readonly memoryScale?: number | undefined;
   /** Called if the store cannot be read. That is fatal, because catch-up and repair depend on the Merkle trees. */
@@ -55,7 +55,7 @@ export class LeafIndex {
   #forgetting: Timer | undefined;
   #isStopped = false;
 
-  constructor(private readonly parts: LeafIndexDeps) {}
+  constructor(private readonly deps: LeafIndexDeps) {}
 
   stop(): void {
     this.#isStopped = true;
@@ -66,7 +66,7 @@ export class LeafIndex {
   changed(key: string, isThere: boolean): void {
     const name = leafIndexName(key);
     this.size += isThere ? 1 : -1;
-    this.parts.context.replica.note({ space: 'place', name, bytes: isThere ? NOTHING : null });
+    this.deps.context.replica.writeMetadata({ space: 'place', name, bytes: isThere ? NOTHING : null });
     const row = this.#rows.size === 0 ? undefined : this.#rows.get(rowOf(name));
     if (row !== undefined && isThere) this.#enter(row, name);
   }
@@ -101,7 +101,7 @@ export class LeafIndex {
     this.#rows.set(prefix, row);
     // Wait for pending writes, so that the disk read finds every existing key. `changed` adds keys created later to the
     // cache.
-    this.parts.context.replica.whenWritten(() =>
+    this.deps.context.replica.whenWritten(() =>
       this.#read(prefix, [], (names) => {
         for (const name of names) this.#enter(row, name);
         row.waiting = undefined;
@@ -116,7 +116,7 @@ export class LeafIndex {
     const bytes = name.length + KEY_OVERHEAD_BYTES;
     row.bytes += bytes;
     this.#bytes += bytes;
-    if (this.#bytes <= LEAF_CACHE_BYTES_MAX * (this.parts.memoryScale ?? 1)) return;
+    if (this.#bytes <= LEAF_CACHE_BYTES_MAX * (this.deps.memoryScale ?? 1)) return;
     // The cache is full. Evict the block being filled, not the oldest: anti-entropy reads all blocks in order, so an
     // LRU cache would never hit.
     this.#rows.delete(rowOf(name));
@@ -124,11 +124,11 @@ export class LeafIndex {
   }
 
   #read(prefix: string, before: readonly string[], done: (names: readonly string[]) => void): void {
-    this.parts.store.notes('place', prefix, before.at(-1) ?? '', PAGE_KEYS, (error, notes) => {
+    this.deps.store.metadata('place', prefix, before.at(-1) ?? '', PAGE_KEYS, (error, metadata) => {
       if (this.#isStopped) return;
-      if (error !== null) return this.parts.onFatal(error);
-      const names = [...before, ...notes.map(({ name }) => name)];
-      if (notes.length < PAGE_KEYS) done(names);
+      if (error !== null) return this.deps.onFatal(error);
+      const names = [...before, ...metadata.map(({ name }) => name)];
+      if (metadata.length < PAGE_KEYS) done(names);
       else this.#read(prefix, names, done);
     });
   }
@@ -136,7 +136,7 @@ export class LeafIndex {
   #forgetLater(): void {
     this.#forgetting?.cancel();
     if (this.#isStopped) return;
-    this.#forgetting = this.parts.context.clock.setTimer(LEAF_CACHE_IDLE_MS, () => {
+    this.#forgetting = this.deps.context.clock.setTimer(LEAF_CACHE_IDLE_MS, () => {
       this.#rows.clear();
       this.#bytes = 0;
     });

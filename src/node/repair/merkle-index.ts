@@ -1,6 +1,7 @@
 /**
- * Maintains this node's Merkle trees, which are updated on every write and saved with it. A scan builds them if the store has none for the current ring layout. After a
- * rebalance, it also deletes the keys that this node no longer replicates.
+ * Maintains this node's Merkle trees, which are updated on every write and saved with it. A scan builds them if the
+ * store has none for the current ring layout. After a rebalance, it also deletes the keys that this node no longer
+ * replicates.
  */
 import { KeyCounter } from '../../core/live/key-counter.js';
 import { isNone, type Ballot } from '../../core/register/ballot.js';
@@ -62,10 +63,10 @@ export class MerkleIndex {
   /** Timer for deleting the next page of keys that a rebalance moved to other nodes. */
   #dropping: Timer | undefined;
 
-  constructor(parts: MerkleIndexDeps) {
-    this.#deps = parts;
-    this.#index = new LeafIndex(parts);
-    this.forest = new MerkleForest(parts.context.self.node);
+  constructor(deps: MerkleIndexDeps) {
+    this.#deps = deps;
+    this.#index = new LeafIndex(deps);
+    this.forest = new MerkleForest(deps.context.self.node);
   }
 
   get scanned(): number {
@@ -254,7 +255,7 @@ export class MerkleIndex {
 
   #isForeign(key: string): boolean {
     const { ring, context } = this.#deps;
-    return !ring.isMoving && !ring.homeReplicas(key).includes(context.self.node);
+    return !ring.isMoving && !ring.replicasOf(key).includes(context.self.node);
   }
 
   #maybeDrop(): void {

@@ -2,7 +2,7 @@ import type { Timer } from '../../ports/clock.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 /** Base class for periodic background tasks, which run while the node is a voter. */
-export abstract class PeriodicTask<Parts extends { readonly context: CoordinatorContext }> {
+export abstract class PeriodicTask<Deps extends { readonly context: CoordinatorContext }> {
   #timer: Timer | undefined;
   /**
    * True until the node becomes a voter, because a node that may have lost data must not take part in repairs
@@ -10,7 +10,7 @@ export abstract class PeriodicTask<Parts extends { readonly context: Coordinator
    */
   protected isStopped = true;
 
-  constructor(protected readonly parts: Parts) {}
+  constructor(protected readonly deps: Deps) {}
 
   start(): void {
     this.isStopped = false;
@@ -27,6 +27,6 @@ export abstract class PeriodicTask<Parts extends { readonly context: Coordinator
 
   /** Schedules the next run, unless the task is stopped. Only the latest timer is tracked. */
   protected later(ms: number, run: () => void): void {
-    if (!this.isStopped) this.#timer = this.parts.context.clock.setTimer(ms, run);
+    if (!this.isStopped) this.#timer = this.deps.context.clock.setTimer(ms, run);
   }
 }

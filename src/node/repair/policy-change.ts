@@ -14,8 +14,8 @@ interface PolicyChangeDeps {
 
 /** The local node's policy state. */
 interface PolicyHolder {
-  readonly stand: PolicyState;
-  hear(stand: PolicyState): void;
+  readonly policyState: PolicyState;
+  adopt(policyState: PolicyState): void;
   barrier(epoch: number): RepairReply;
   settle(): void;
 }
@@ -37,10 +37,10 @@ export class PolicyChange {
   #timer: Timer | undefined;
   isRunning = true;
 
-  constructor(parts: PolicyChangeDeps, keeper: PolicyHolder, report: Report) {
-    this.#deps = parts;
-    this.#manager = keeper;
-    this.#epoch = keeper.stand.epoch;
+  constructor(deps: PolicyChangeDeps, manager: PolicyHolder, report: Report) {
+    this.#deps = deps;
+    this.#manager = manager;
+    this.#epoch = manager.policyState.epoch;
     this.#reports = [report];
   }
 
@@ -62,7 +62,7 @@ export class PolicyChange {
     if (!this.isRunning || this.#endIfSuperseded()) return;
     const awaited = this.#awaited();
     if (awaited.length > 0) this.#announce(awaited);
-    else if (!this.#manager.stand.settled) this.#settle();
+    else if (!this.#manager.policyState.settled) this.#settle();
     else {
       this.#end({ ...this.#progress(), phase: 'done', waitingFor: [], settledShare: 1 });
       return;
@@ -79,28 +79,28 @@ export class PolicyChange {
     const { context, ring } = this.#deps;
     const peers = ring.othersThan(context.self.node);
     const unheard = peers.filter((peer) => !this.#announced.has(peer));
-    return this.#manager.stand.settled ? unheard.filter((peer) => context.links.reachable(peer)) : unheard;
+    return this.#manager.policyState.settled ? unheard.filter((peer) => context.links.reachable(peer)) : unheard;
   }
 
   /** Ends this change, and returns true, if a concurrent change with a higher epoch has replaced it. */
   #endIfSuperseded(): boolean {
-    const { stand } = this.#manager;
-    if (stand.epoch === this.#epoch) return false;
-    const reason = `a concurrent change to ${stand.policy} replaced this one`;
+    const { policyState } = this.#manager;
+    if (policyState.epoch === this.#epoch) return false;
+    const reason = `a concurrent change to ${policyState.policy} replaced this one`;
     this.#end({ ...this.#progress(), phase: 'refused', waitingFor: [], reason });
     return true;
   }
 
   #announce(awaited: readonly string[]): void {
-    const { stand } = this.#manager;
+    const { policyState } = this.#manager;
     for (const peer of awaited.filter((one) => !this.#asking.has(one))) {
       this.#asking.add(peer);
-      requestFromPeer(this.#deps.context, peer, { kind: 'policy', stand }, 'policy', (reply) => {
+      requestFromPeer(this.#deps.context, peer, { kind: 'policy', policyState }, 'policy', (reply) => {
         this.#asking.delete(peer);
         if (reply === undefined) return;
-        const theirs = reply.stand;
-        if (theirs.epoch !== this.#epoch) this.#manager.hear(theirs);
-        else if (theirs.settled === this.#manager.stand.settled) this.#announced.add(peer);
+        const theirs = reply.policyState;
+        if (theirs.epoch !== this.#epoch) this.#manager.adopt(theirs);
+        else if (theirs.settled === this.#manager.policyState.settled) this.#announced.add(peer);
         if (this.#awaited().length === 0) this.#step();
       });
     }
@@ -109,17 +109,17 @@ export class PolicyChange {
   #settle(): void {
     const { context, ring } = this.#deps;
     const peers = ring.othersThan(context.self.node);
-    this.#note(context.self.node, this.#manager.barrier(this.#epoch));
+    this.#record(context.self.node, this.#manager.barrier(this.#epoch));
     for (const peer of peers.filter((one) => this.#settled.get(one)?.done !== true)) {
       requestFromPeer(context, peer, { kind: 'barrier', epoch: this.#epoch }, 'barrier', (reply) => {
-        if (reply !== undefined) this.#note(peer, reply);
+        if (reply !== undefined) this.#record(peer, reply);
       });
     }
   }
 
-  #note(node: string, reply: RepairReply): void {
-    const { stand } = this.#manager;
-    if (!this.isRunning || stand.epoch !== this.#epoch || stand.settled || reply.kind !== 'barrier') return;
+  #record(node: string, reply: RepairReply): void {
+    const { policyState } = this.#manager;
+    if (!this.isRunning || policyState.epoch !== this.#epoch || policyState.settled || reply.kind !== 'barrier') return;
     this.#settled.set(node, reply);
     const done = [...this.#settled.values()].filter((one) => one.done).length;
     if (done <= this.#deps.ring.othersThan(this.#deps.context.self.node).length) return;
@@ -141,7 +141,7 @@ export class PolicyChange {
   #progress(): PolicyStep {
     const { context, ring } = this.#deps;
     const peers = ring.othersThan(context.self.node);
-    const { policy, epoch } = this.#manager.stand;
+    const { policy, epoch } = this.#manager.policyState;
     const awaited = this.#awaited();
     const unsettled = [context.self.node, ...peers].filter((node) => this.#settled.get(node)?.done !== true);
     const states = [...this.#settled.values()];

@@ -20,11 +20,11 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 interface PolicyManagerDeps {
   readonly context: CoordinatorContext;
   readonly ring: Ring;
-  readonly stand: PolicyState;
+  readonly policyState: PolicyState;
   readonly hints: HintedHandoff;
   readonly antiEntropy: AntiEntropy;
   /** Called when this node's policy state changes. */
-  readonly onStand: (stand: PolicyState) => void;
+  readonly onPolicyState: (policyState: PolicyState) => void;
 }
 
 /** How often a node asks its peers whether a change to a stronger policy has completed. */
@@ -48,9 +48,9 @@ export class PolicyManager {
   #timer: Timer | undefined;
   #isStarted = false;
 
-  constructor(parts: PolicyManagerDeps) {
-    this.#deps = parts;
-    this.#state = parts.stand;
+  constructor(deps: PolicyManagerDeps) {
+    this.#deps = deps;
+    this.#state = deps.policyState;
   }
 
   /**
@@ -59,7 +59,7 @@ export class PolicyManager {
    */
   start(): void {
     this.#isStarted = true;
-    if (this.#state === this.#deps.stand) this.#askWhileUnsettled();
+    if (this.#state === this.#deps.policyState) this.#askWhileUnsettled();
     else this.#write();
   }
 
@@ -67,7 +67,7 @@ export class PolicyManager {
     this.#timer?.cancel();
   }
 
-  get stand(): PolicyState {
+  get policyState(): PolicyState {
     return this.#state;
   }
 
@@ -84,10 +84,10 @@ export class PolicyManager {
   }
 
   /** Adopts a peer's policy state if it is newer. `answer` receives the local state once that is durable. */
-  hear(stand: PolicyState, answer: (stand: PolicyState) => void = ignore): void {
-    const isNewer = stand.epoch > this.#state.epoch;
-    const isSettled = stand.epoch === this.#state.epoch && stand.settled && !this.#state.settled;
-    if (isNewer || isSettled) this.#adopt(stand);
+  adopt(policyState: PolicyState, answer: (policyState: PolicyState) => void = ignore): void {
+    const isNewer = policyState.epoch > this.#state.epoch;
+    const isSettled = policyState.epoch === this.#state.epoch && policyState.settled && !this.#state.settled;
+    if (isNewer || isSettled) this.#adopt(policyState);
     const held = this.#state;
     this.#deps.context.replica.whenWritten(() => {
       answer(held);
@@ -104,8 +104,8 @@ export class PolicyManager {
 
   /** Exchanges policy states with a peer, so that both nodes have the newer one. */
   exchange(peer: string): void {
-    requestFromPeer(this.#deps.context, peer, { kind: 'policy', stand: this.#state }, 'policy', (reply) => {
-      if (reply !== undefined) this.hear(reply.stand);
+    requestFromPeer(this.#deps.context, peer, { kind: 'policy', policyState: this.#state }, 'policy', (reply) => {
+      if (reply !== undefined) this.adopt(reply.policyState);
     });
   }
 
@@ -181,11 +181,11 @@ export class PolicyManager {
       barrier.done = true;
       return;
     }
-    barrier.current = this.#deps.antiEntropy.settleAll(peer, (whole, keys) => {
+    barrier.current = this.#deps.antiEntropy.settleAll(peer, (isComplete, keys) => {
       barrier.keys += keys;
       barrier.current = undefined;
-      if (!whole) barrier.waiting.push(peer);
-      this.#deps.context.clock.setTimer(whole ? 0 : POLICY_POLL_MS, () => {
+      if (!isComplete) barrier.waiting.push(peer);
+      this.#deps.context.clock.setTimer(isComplete ? 0 : POLICY_POLL_MS, () => {
         this.#compareNext(barrier);
       });
     });
@@ -195,21 +195,21 @@ export class PolicyManager {
    * Switches this node to a new policy. Replies stop claiming the old policy's guarantees immediately, and claim the
    * new ones only once the switch is durable.
    */
-  #adopt(stand: PolicyState): void {
-    const { context, onStand } = this.#deps;
-    this.#state = stand;
-    context.shapes.use(stand.policy, false);
-    onStand(stand);
-    context.log.info({ ...stand }, 'the policy of this node has changed');
+  #adopt(policyState: PolicyState): void {
+    const { context, onPolicyState } = this.#deps;
+    this.#state = policyState;
+    context.shapes.use(policyState.policy, false);
+    onPolicyState(policyState);
+    context.log.info({ ...policyState }, 'the policy of this node has changed');
     if (this.#isStarted) this.#write();
   }
 
   #write(): void {
     const { replica, shapes } = this.#deps.context;
-    const stand = this.#state;
-    replica.note(policyEntry(stand));
+    const policyState = this.#state;
+    replica.writeMetadata(policyEntry(policyState));
     replica.whenWritten(() => {
-      if (this.#state === stand) shapes.use(stand.policy, stand.settled);
+      if (this.#state === policyState) shapes.use(policyState.policy, policyState.settled);
     });
     this.#askWhileUnsettled();
   }

@@ -30,10 +30,8 @@ const RETRY_MS_PER_TOMBSTONE = 5_000;
 export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   /** Number of tombstones that this node has purged from all replicas since startup. */
   collected = 0;
-  readonly #passes = new IndexPasses(this.parts.context, RETRY_MS_PER_TOMBSTONE);
-  readonly #index = new TombstoneIndex(this.parts.store, this.parts.context.replica, (time) =>
-    this.#passes.added(time),
-  );
+  readonly #passes = new IndexPasses(this.deps.context, RETRY_MS_PER_TOMBSTONE);
+  readonly #index = new TombstoneIndex(this.deps.store, this.deps.context.replica, (time) => this.#passes.added(time));
 
   protected begin(): void {
     this.later(COLLECT_PERIOD_MS, () => this.#migrate(''));
@@ -48,19 +46,19 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
    */
   collect(key: string, done: (collected: boolean) => void): void {
     if (this.isStopped) return done(false);
-    const { context, ring, graceMs } = this.parts;
+    const { context, ring, graceMs } = this.deps;
     const { replica, clock, self } = context;
-    const homes = ring.homeReplicas(key);
+    const replicas = ring.replicasOf(key);
     const before = clock.physicalMicros() - graceMs * 1_000;
     replica.durable(key, (record) => {
       const own = inspect(record);
-      if (!homes.includes(self.node) || collectable([own], 1, before) === undefined) {
+      if (!replicas.includes(self.node) || collectable([own], 1, before) === undefined) {
         done(false);
         return;
       }
-      const others = homes.filter((home) => home !== self.node);
+      const others = replicas.filter((replica) => replica !== self.node);
       this.#inspectAll(key, others, (found) => {
-        const accepted = collectable([own, ...found], homes.length, before);
+        const accepted = collectable([own, ...found], replicas.length, before);
         if (accepted === undefined) done(false);
         else this.#removeAll(key, others, accepted, before, done);
       });
@@ -78,7 +76,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   }
 
   #run(): void {
-    const { context, graceMs } = this.parts;
+    const { context, graceMs } = this.deps;
     const until = Math.max(0, context.clock.physicalMicros() - graceMs * 1_000 - 1);
     this.#passes.begin(until, (pass) => this.#readPage(pass, { time: pass.from, key: '' }));
   }
@@ -117,20 +115,20 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   }
 
   #coordinates(key: string): boolean {
-    const { context, ring } = this.parts;
-    const homes = ring.homeReplicas(key);
+    const { context, ring } = this.deps;
+    const replicas = ring.replicasOf(key);
     const { node } = context.self;
-    return homes[0] === node && homes.every((home) => home === node || context.links.reachable(home));
+    return replicas[0] === node && replicas.every((replica) => replica === node || context.links.reachable(replica));
   }
 
   #warn(error: Error): void {
-    this.parts.context.log.warn({ error: error.message }, 'tombstones cannot be listed');
+    this.deps.context.log.warn({ error: error.message }, 'tombstones cannot be listed');
   }
 
   #inspectAll(key: string, others: readonly string[], done: (found: readonly Inspection[]) => void): void {
     const found: Inspection[] = [];
     const inspectAt = (peer: string, inspected: () => void): void => {
-      requestFromPeer(this.parts.context, peer, { kind: 'inspect', key }, 'inspected', (reply) => {
+      requestFromPeer(this.deps.context, peer, { kind: 'inspect', key }, 'inspected', (reply) => {
         if (reply !== undefined) found.push(reply);
         inspected();
       });
@@ -155,10 +153,10 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
       if (left === 0) done(removed === others.length + 1);
     };
     for (const peer of others) {
-      requestFromPeer(this.parts.context, peer, { kind: 'collect', key, accepted, before }, 'collected', (reply) => {
+      requestFromPeer(this.deps.context, peer, { kind: 'collect', key, accepted, before }, 'collected', (reply) => {
         ended(reply?.removed === true);
       });
     }
-    this.parts.context.replica.collect(key, accepted, before, ended);
+    this.deps.context.replica.collect(key, accepted, before, ended);
   }
 }

@@ -40,7 +40,7 @@ export class TombstoneIndex {
 
   /** Lists the entries after `after`, oldest first. An empty key starts at the first entry of its time. */
   list(after: IndexedTombstone, limit: number, done: Done<readonly IndexedTombstone[]>): void {
-    this.store.notes('place', PREFIX, nameOf(after), limit, (error, notes) => done(error, notes.map(parse)));
+    this.store.metadata('place', PREFIX, nameOf(after), limit, (error, metadata) => done(error, metadata.map(parse)));
   }
 
   /** Checks an entry against its record, and corrects the index if they differ. */
@@ -60,22 +60,22 @@ export class TombstoneIndex {
       this.replica.newest(key, (record) => {
         const time = tombstoneTime(record);
         if (time !== undefined) this.#add({ time, key });
-        this.replica.note({ space: 'tombstone', name: key, bytes: null });
+        this.replica.writeMetadata({ space: 'tombstone', name: key, bytes: null });
         moved();
       });
-    this.store.notes('tombstone', '', after, SWEEP_BATCH, (error, notes) => {
+    this.store.metadata('tombstone', '', after, SWEEP_BATCH, (error, metadata) => {
       if (error !== null) return done(error, after);
-      forEachLimited(notes, Infinity, move, () => done(null, notes[SWEEP_BATCH - 1]?.name));
+      forEachLimited(metadata, Infinity, move, () => done(null, metadata[SWEEP_BATCH - 1]?.name));
     });
   }
 
   #add(entry: IndexedTombstone): void {
-    this.replica.note({ space: 'place', name: nameOf(entry), bytes: NOTHING });
+    this.replica.writeMetadata({ space: 'place', name: nameOf(entry), bytes: NOTHING });
     this.onAdded(entry.time);
   }
 
   #remove(entry: IndexedTombstone): void {
-    this.replica.note({ space: 'place', name: nameOf(entry), bytes: null });
+    this.replica.writeMetadata({ space: 'place', name: nameOf(entry), bytes: null });
   }
 }
 

@@ -22,14 +22,14 @@ import { listRecent, type Listing } from './recent-listing.js';
 import type { MerkleIndex } from './merkle-index.js';
 
 /** Repairs one key and calls back once with whether it succeeded. */
-export type RepairAction = (mended: (isRepaired: boolean) => void) => void;
+export type RepairAction = (repaired: (isRepaired: boolean) => void) => void;
 
 interface TreeComparisonOptions {
   readonly context: CoordinatorContext;
   readonly trees: MerkleIndex;
   readonly peer: string;
   /** Selects the key ranges to compare. The peer must have trees for them too. */
-  readonly isMeant: (arc: Arc) => boolean;
+  readonly isSelected: (arc: Arc) => boolean;
   /**
    * Records written at or after this time are not repaired, because they may still be replicating. Infinity skips none.
    */
@@ -38,12 +38,12 @@ interface TreeComparisonOptions {
    * How many tree nodes, leaves and keys to fetch per request. The defaults are small, so that client requests are
    * served in between.
    */
-  readonly portions?: MerkleComparisonOptions;
+  readonly pageSizes?: MerkleComparisonOptions;
   /** Returns the number of concurrent repairs. Default: `ANTI_ENTROPY_CONCURRENCY`. */
-  readonly atOnce?: () => number;
+  readonly concurrency?: () => number;
   readonly repairsOf: (difference: LeafDifference) => readonly RepairAction[];
   /** Called once, with true if the comparison finished and every repair succeeded. */
-  readonly onEnd: (whole: boolean) => void;
+  readonly onEnd: (isComplete: boolean) => void;
 }
 
 const LISTS: MerkleComparisonOptions = {
@@ -64,7 +64,7 @@ export class TreeComparison {
 
   constructor(options: TreeComparisonOptions) {
     this.#options = options;
-    this.#comparison = new MerkleComparison(options.trees.forest, options.isMeant, options.portions ?? LISTS);
+    this.#comparison = new MerkleComparison(options.trees.forest, options.isSelected, options.pageSizes ?? LISTS);
   }
 
   /** Fraction completed, 0 to 1. */
@@ -120,7 +120,7 @@ export class TreeComparison {
   /** A deeper listing has more keys per leaf, so each depth adapts its own batch size. */
   #resolveInBatches(group: string, leaves: readonly number[], depths: readonly number[], done: () => void): void {
     if (leaves.length === 0) return done();
-    const { leavesPerList = ANTI_ENTROPY_LEAVES, keysPerList = ANTI_ENTROPY_KEYS } = this.#options.portions ?? LISTS;
+    const { leavesPerList = ANTI_ENTROPY_LEAVES, keysPerList = ANTI_ENTROPY_KEYS } = this.#options.pageSizes ?? LISTS;
     const size = this.#batchSizes.get(depths[0]!) ?? leavesPerList;
     const batch = leaves.slice(0, size);
     this.#resolve(group, batch, depths, (keys) => {
@@ -148,7 +148,7 @@ export class TreeComparison {
   #repair(repairs: readonly RepairAction[], done: () => void): void {
     forEachLimited(
       repairs,
-      this.#options.atOnce?.() ?? ANTI_ENTROPY_CONCURRENCY,
+      this.#options.concurrency?.() ?? ANTI_ENTROPY_CONCURRENCY,
       (repair, next) => {
         repair((isRepaired) => {
           if (!isRepaired) this.#failedRepairs += 1;

@@ -22,7 +22,7 @@ interface GroupCommitOptions {
    */
   readonly floor: () => Ballot;
   /** Returns a metadata entry to piggyback on the next commit. It never triggers a commit. */
-  readonly besides: () => MetadataChange | undefined;
+  readonly piggyback: () => MetadataChange | undefined;
   /** Returns the effect of the next commit on the record summary. */
   readonly summarize?: () => SummaryChange | undefined;
   readonly clock: Clock;
@@ -44,7 +44,7 @@ export class GroupCommit {
   /** Sequence number of the next commit. */
   #number = 1;
   #entries = new Map<string, NewRecord>();
-  #notes: MetadataChange[] = [];
+  #metadata: MetadataChange[] = [];
   /** Encoded batches of replicated writes to log in the next commit. `#framed` counts the records that they changed. */
   #frames: StoreFrame[] = [];
   #framed = 0;
@@ -90,8 +90,8 @@ export class GroupCommit {
   }
 
   /** Queues a metadata entry, which is written atomically with the records of the next commit. */
-  addNote(note: MetadataChange): void {
-    this.#notes.push(note);
+  addMetadata(entry: MetadataChange): void {
+    this.#metadata.push(entry);
     this.#arm();
   }
 
@@ -116,7 +116,7 @@ export class GroupCommit {
   }
 
   get #hasChanges(): boolean {
-    return this.#entries.size + this.#framed + this.#notes.length > 0;
+    return this.#entries.size + this.#framed + this.#metadata.length > 0;
   }
 
   /** Callbacks waiting for the commit in flight. */
@@ -145,15 +145,15 @@ export class GroupCommit {
     const batch = {
       frames: this.#frames,
       records: this.#takeRecords(),
-      notes: this.#notes,
+      metadata: this.#metadata,
       summary: this.options.summarize?.(),
     };
-    const besides = this.options.besides();
-    if (besides !== undefined) batch.notes.push(besides);
+    const piggyback = this.options.piggyback();
+    if (piggyback !== undefined) batch.metadata.push(piggyback);
     this.#number += 1;
     this.#frames = [];
     this.#framed = 0;
-    this.#notes = [];
+    this.#metadata = [];
     this.#written = this.#waiting;
     this.#waiting = [];
     this.#writing = true;

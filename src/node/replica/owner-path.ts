@@ -5,17 +5,17 @@
  */
 import { sameBallot, successor, type Ballot, type ProcessId } from '../../core/register/ballot.js';
 import {
-  follow,
+  applyOwnerWrite,
   ownerBallot,
-  type FollowContext,
-  type Followed,
-  type FollowMessage,
+  type OwnerWriteContext,
+  type AppliedOwnerWrite,
+  type OwnerWriteMessage,
   type OwnerTerms,
 } from '../../core/register/owner-path.js';
 import { readsState, type Operation } from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { isRecentBallot } from '../../core/register/write-order.js';
-import type { FollowCodec, Follows, PackedFollows } from '../../ports/codecs.js';
+import type { OwnerWriteCodec, OwnerWrites, PackedOwnerWrites } from '../../ports/codecs.js';
 import type { FrameReplay, StoreChange } from '../../ports/store.js';
 import type { CachedRecord } from '../records/record-table.js';
 import { newRecord, type GroupCommit, type NewRecord } from './group-commit.js';
@@ -26,81 +26,88 @@ interface OwnerPathDeps {
   readonly self: ProcessId;
   readonly registers: RecordLoader;
   readonly commit: GroupCommit;
-  readonly followCodec: FollowCodec;
+  readonly ownerWriteCodec: OwnerWriteCodec;
   /** Called synchronously with each updated record. */
-  readonly followed: (step: RecordStep) => void;
+  readonly ownerWriteApplied: (step: RecordStep) => void;
 }
 
 /** The result of applying an operation to a key that this process owns. */
-export interface OwnWrite extends Followed {
+export interface OwnWrite extends AppliedOwnerWrite {
   /** The record's accepted ballot before the write. */
   readonly parent: Ballot;
   readonly change: NewRecord;
 }
 
 export class OwnerPath {
-  constructor(private readonly parts: OwnerPathDeps) {}
+  constructor(private readonly deps: OwnerPathDeps) {}
 
   /**
    * Applies an operation in memory to a key that this process owns (may write without a prepare phase). To make it
    * durable, pass it to {@link sent} before the next commit. Returns undefined if the operation cannot be applied this
    * way.
    */
-  own(key: string, terms: OwnerTerms, context: FollowContext): OwnWrite | undefined {
+  own(key: string, terms: OwnerTerms, context: OwnerWriteContext): OwnWrite | undefined {
     const entry = this.#parentOf(key, terms.operation);
     if (entry === undefined || ownerBallot(entry.record, terms) === undefined) return undefined;
     const { accepted: parent } = entry.record;
-    const followed = follow(entry.record, terms.operation, context);
-    if (followed === undefined) return undefined;
-    const { record, outcome } = followed;
+    const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context);
+    if (ownerWriteApplied === undefined) return undefined;
+    const { record, outcome } = ownerWriteApplied;
     const needsRecentBallot = terms.ordersByTime === true && outcome.kind === 'applied';
     if (needsRecentBallot && !isRecentBallot(parent, terms.operation, context.now)) return undefined;
     return {
       record,
       outcome,
       parent,
-      change: this.#replace(key, entry.record, record, this.parts.self.node, terms.operation),
+      change: this.#replace(key, entry.record, record, this.deps.self.node, terms.operation),
     };
   }
 
   /** Encodes the operations applied by {@link own} as one frame and adds it, with its changes, to the next commit. */
-  sent(follows: Follows, changes: readonly StoreChange[]): PackedFollows {
-    const packed = this.pack(follows);
-    this.#logFrame(follows, packed.packed, changes);
+  sent(ownerWrites: OwnerWrites, changes: readonly StoreChange[]): PackedOwnerWrites {
+    const packed = this.pack(ownerWrites);
+    this.#logFrame(ownerWrites, packed.packed, changes);
     return packed;
   }
 
   /** Logs the encoded operations, except those whose records are logged instead. `changes` has one per message. */
-  #logFrame({ context, messages }: Follows, bytes: Uint8Array, changes: readonly StoreChange[]): void {
-    const { commit, followCodec } = this.parts;
+  #logFrame({ context, messages }: OwnerWrites, bytes: Uint8Array, changes: readonly StoreChange[]): void {
+    const { commit, ownerWriteCodec } = this.deps;
     const isFramed = (_: unknown, index: number): boolean => isLoggedInFrame(messages[index]!.operation);
     if (messages.every(isFramed)) return commit.addFrame({ bytes, changes });
     const framed = messages.filter(isFramed);
     if (framed.length > 0)
-      commit.addFrame({ bytes: followCodec.pack({ context, messages: framed }), changes: changes.filter(isFramed) });
+      commit.addFrame({
+        bytes: ownerWriteCodec.pack({ context, messages: framed }),
+        changes: changes.filter(isFramed),
+      });
   }
 
-  pack(follows: Follows): PackedFollows {
-    return { context: follows.context, messages: follows.messages, packed: this.parts.followCodec.pack(follows) };
+  pack(ownerWrites: OwnerWrites): PackedOwnerWrites {
+    return {
+      context: ownerWrites.context,
+      messages: ownerWrites.messages,
+      packed: this.deps.ownerWriteCodec.pack(ownerWrites),
+    };
   }
 
   /** Calls back before the next commit is written. */
   beforeCommit(run: () => void): void {
-    this.parts.commit.beforeWrite(run);
+    this.deps.commit.beforeWrite(run);
   }
 
   /**
    * Applies a batch of writes from the node that owns their keys. `done` receives the indexes of the writes that could
    * not be applied, for which the sender must send the whole record.
    */
-  follow(
-    { context, messages, packed }: PackedFollows,
+  applyOwnerWrites(
+    { context, messages, packed }: PackedOwnerWrites,
     from: string,
     done: (exceptions: readonly number[]) => void,
   ): void {
     const exceptions: number[] = [];
     const changes: StoreChange[] = [];
-    const applied: FollowMessage[] = [];
+    const applied: OwnerWriteMessage[] = [];
     let left = 1;
     const finish = (): void => {
       left -= 1;
@@ -110,7 +117,7 @@ export class OwnerPath {
       const message = messages[index]!;
       const { key } = message;
       const entry = this.#parentOf(key, message.operation);
-      const change = entry === undefined ? undefined : this.#followed(entry, message, context, from);
+      const change = entry === undefined ? undefined : this.#ownerWriteApplied(entry, message, context, from);
       if (change !== undefined) {
         changes.push(change);
         applied.push(message);
@@ -118,15 +125,15 @@ export class OwnerPath {
         if (!isAlreadyApplied(entry.record, message)) exceptions.push(index);
       } else {
         left += 1;
-        this.parts.registers.fetch(key, (fetched) => {
-          if (!this.#followAlone(fetched, message, context, from)) exceptions.push(index);
+        this.deps.registers.fetch(key, (fetched) => {
+          if (!this.#applyAfterLoad(fetched, message, context, from)) exceptions.push(index);
           finish();
         });
       }
     }
     if (applied.length > 0) {
       const bytes =
-        applied.length === messages.length ? packed : this.parts.followCodec.pack({ context, messages: applied });
+        applied.length === messages.length ? packed : this.deps.ownerWriteCodec.pack({ context, messages: applied });
       this.#logFrame({ context, messages: applied }, bytes, changes);
     }
     finish();
@@ -137,31 +144,36 @@ export class OwnerPath {
    * borrowed instead of copied, because the new record keeps no reference to them.
    */
   #parentOf(key: string, { mutation }: Operation): CachedRecord | undefined {
-    return this.parts.registers.cached(key, readsState(mutation) ? 'whole' : 'lent');
+    return this.deps.registers.cached(key, readsState(mutation) ? 'whole' : 'lent');
   }
 
   /**
    * Applies a replicated write whose record had to be read from disk. The rest of its batch is already queued for the
    * WAL, so the resulting record is logged separately.
    */
-  #followAlone(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): boolean {
-    const change = this.#followed(entry, message, context, from);
-    if (change !== undefined) this.parts.commit.add(change);
+  #applyAfterLoad(entry: CachedRecord, message: OwnerWriteMessage, context: OwnerWriteContext, from: string): boolean {
+    const change = this.#ownerWriteApplied(entry, message, context, from);
+    if (change !== undefined) this.deps.commit.add(change);
     return change !== undefined || isAlreadyApplied(entry.record, message);
   }
 
-  #followed(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): NewRecord | undefined {
+  #ownerWriteApplied(
+    entry: CachedRecord,
+    message: OwnerWriteMessage,
+    context: OwnerWriteContext,
+    from: string,
+  ): NewRecord | undefined {
     const { key, parent, operation } = message;
     if (!sameBallot(entry.record.accepted, parent)) return undefined;
-    const followed = follow(entry.record, operation, context);
-    return followed && this.#replace(key, entry.record, followed.record, from, operation);
+    const ownerWriteApplied = applyOwnerWrite(entry.record, operation, context);
+    return ownerWriteApplied && this.#replace(key, entry.record, ownerWriteApplied.record, from, operation);
   }
 
   #replace(key: string, before: ReplicaRecord, after: ReplicaRecord, from: string, operation: Operation): NewRecord {
     const change = newRecord(key, before, after);
-    if (isLoggedInFrame(operation)) this.parts.commit.addFramed(change);
-    else this.parts.commit.add(change);
-    this.parts.followed({ key, before, after, from });
+    if (isLoggedInFrame(operation)) this.deps.commit.addFramed(change);
+    else this.deps.commit.add(change);
+    this.deps.ownerWriteApplied({ key, before, after, from });
     return change;
   }
 }
@@ -172,12 +184,12 @@ function isLoggedInFrame({ mutation }: Operation): boolean {
 }
 
 /** Whether the message has already been applied. The network may deliver a frame twice. */
-function isAlreadyApplied({ accepted }: ReplicaRecord, { parent }: FollowMessage): boolean {
+function isAlreadyApplied({ accepted }: ReplicaRecord, { parent }: OwnerWriteMessage): boolean {
   return sameBallot(accepted, successor(parent));
 }
 
 /** Replays logged frames during recovery, skipping operations whose record is already newer. */
-export function replayOf(codec: FollowCodec): FrameReplay {
+export function replayOf(codec: OwnerWriteCodec): FrameReplay {
   return {
     keysOf: (bytes) => codec.unpack(bytes).messages.map(({ key }) => key),
     replay: (bytes, recordOf) => {
@@ -186,8 +198,8 @@ export function replayOf(codec: FollowCodec): FrameReplay {
       for (const { key, parent, operation } of messages) {
         const record = made.get(key) ?? recordOf(key);
         if (record === undefined || !sameBallot(record.accepted, parent)) continue;
-        const followed = follow(record, operation, context);
-        if (followed !== undefined) made.set(key, followed.record);
+        const ownerWriteApplied = applyOwnerWrite(record, operation, context);
+        if (ownerWriteApplied !== undefined) made.set(key, ownerWriteApplied.record);
       }
       return Array.from(made, ([key, record]) => ({ key, record }));
     },

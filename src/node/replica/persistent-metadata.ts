@@ -15,16 +15,16 @@ import { usesZones } from '../../core/members/rebalance-plan.js';
 
 export interface PersistentMetadata {
   readonly floor: Ballot;
-  readonly stand: PolicyState;
+  readonly policyState: PolicyState;
   /** Repair watermarks: the time up to which each peer is known to have this node's writes. */
-  readonly marks: Readonly<{ [peer: string]: Micros }>;
+  readonly watermarks: Readonly<{ [peer: string]: Micros }>;
   /** The WAL ID. Undefined on a new disk, or one written by a version without WAL IDs. */
   readonly log?: string | undefined;
   /** The highest WAL position that each peer has reported. */
   readonly heard: Readonly<{ [peer: string]: ReportedWalPosition }>;
-  readonly seats: MembershipConfig;
+  readonly membershipConfig: MembershipConfig;
   /** Evidence that this node lost data. If set, the node must recover from its peers before it votes. */
-  readonly doubt?: string | undefined;
+  readonly lossEvidence?: string | undefined;
   /** The cluster's nodes and replication factor when this node last became a voter. Undefined if it never did. */
   readonly members?: Membership | undefined;
 }
@@ -39,32 +39,42 @@ type StoredConfig = MembershipConfig | { readonly zoned: MembershipConfig };
 export const METADATA_ENTRIES_MAX = 100;
 
 const FLOOR = 'floor';
-const STAND = 'policy';
-const MARKS = 'marks';
+const POLICY = 'policy';
+const WATERMARKS = 'marks';
 const LOG = 'log';
 const HEARD = 'heard';
-const SEATS = 'seats';
-const DOUBT = 'doubt';
+const MEMBERSHIP_CONFIG = 'seats';
+const LOSS_EVIDENCE = 'doubt';
 const MEMBERS = 'members';
 
 /** Decodes the entries of the `meta` space. `policy` is the default if none is stored. Throws on a corrupt entry. */
-export function decodeMetadata(notes: readonly MetadataEntry[], policy: Policy): PersistentMetadata {
-  const found = <T>(name: string, none: T, isSound: (value: T) => boolean): T => {
-    const value = (noteNamed(notes, name) ?? none) as T;
-    if (value !== none && !isSound(value)) throw damaged(name);
+export function decodeMetadata(metadata: readonly MetadataEntry[], policy: Policy): PersistentMetadata {
+  const found = <T>(name: string, none: T, isValid: (value: T) => boolean): T => {
+    const value = (decodeEntry(metadata, name) ?? none) as T;
+    if (value !== none && !isValid(value)) throw damaged(name);
     return value;
   };
   const isObject = (value: unknown): boolean => typeof value === 'object';
   return {
     floor: found<Ballot>(FLOOR, NO_BALLOT, isWellFormed),
-    stand: found<PolicyState>(STAND, { epoch: 1, policy, settled: true }, (stand) => isPolicy(stand.policy)),
-    marks: found<PersistentMetadata['marks']>(MARKS, {}, (marks) => Object.values(marks).every(Number.isSafeInteger)),
+    policyState: found<PolicyState>(POLICY, { epoch: 1, policy, settled: true }, (policyState) =>
+      isPolicy(policyState.policy),
+    ),
+    watermarks: found<PersistentMetadata['watermarks']>(WATERMARKS, {}, (watermarks) =>
+      Object.values(watermarks).every(Number.isSafeInteger),
+    ),
     log: found<string | undefined>(LOG, undefined, isIncarnation),
     heard: found<PersistentMetadata['heard']>(HEARD, {}, isObject),
-    seats: configIn(
-      found<StoredConfig>(SEATS, INITIAL_MEMBERSHIP_CONFIG, (stored) => Number.isSafeInteger(configIn(stored).epoch)),
+    membershipConfig: configIn(
+      found<StoredConfig>(MEMBERSHIP_CONFIG, INITIAL_MEMBERSHIP_CONFIG, (stored) =>
+        Number.isSafeInteger(configIn(stored).epoch),
+      ),
     ),
-    doubt: found<string | undefined>(DOUBT, undefined, (doubt) => typeof doubt === 'string'),
+    lossEvidence: found<string | undefined>(
+      LOSS_EVIDENCE,
+      undefined,
+      (lossEvidence) => typeof lossEvidence === 'string',
+    ),
     members: found<Membership | undefined>(MEMBERS, undefined, (members) => Array.isArray(members?.nodes)),
   };
 }
@@ -73,12 +83,12 @@ export function floorEntry(floor: Ballot): MetadataChange {
   return { space: 'meta', name: FLOOR, bytes: encoded(floor) };
 }
 
-export function policyEntry(stand: PolicyState): MetadataChange {
-  return { space: 'meta', name: STAND, bytes: encoded(stand) };
+export function policyEntry(policyState: PolicyState): MetadataChange {
+  return { space: 'meta', name: POLICY, bytes: encoded(policyState) };
 }
 
-export function watermarksEntry(marks: RepairWatermarks): MetadataChange {
-  return { space: 'meta', name: MARKS, bytes: encoded(marks) };
+export function watermarksEntry(watermarks: RepairWatermarks): MetadataChange {
+  return { space: 'meta', name: WATERMARKS, bytes: encoded(watermarks) };
 }
 
 /** Encodes the WAL ID, which must be durable before the node contacts any peer. */
@@ -87,8 +97,8 @@ export function walIdEntry(log: string): MetadataChange {
 }
 
 /** Encodes the evidence of data loss. Passing undefined deletes the entry. */
-export function dataLossEntry(doubt: string | undefined): MetadataChange {
-  return { space: 'meta', name: DOUBT, bytes: doubt === undefined ? null : encoded(doubt) };
+export function dataLossEntry(lossEvidence: string | undefined): MetadataChange {
+  return { space: 'meta', name: LOSS_EVIDENCE, bytes: lossEvidence === undefined ? null : encoded(lossEvidence) };
 }
 
 /** Encodes the peers' WAL positions. Returns undefined if they have not changed since the last call. */
@@ -99,9 +109,9 @@ export function peerPositionsEntry(logs: {
   return heard && { space: 'meta', name: HEARD, bytes: encoded(heard) };
 }
 
-export function membershipConfigEntry(seats: MembershipConfig): MetadataChange {
-  const stored: StoredConfig = usesZones(seats.layout) ? { zoned: seats } : seats;
-  return { space: 'meta', name: SEATS, bytes: encoded(stored) };
+export function membershipConfigEntry(membershipConfig: MembershipConfig): MetadataChange {
+  const stored: StoredConfig = usesZones(membershipConfig.layout) ? { zoned: membershipConfig } : membershipConfig;
+  return { space: 'meta', name: MEMBERSHIP_CONFIG, bytes: encoded(stored) };
 }
 
 function configIn(stored: StoredConfig): MembershipConfig {
@@ -112,11 +122,11 @@ export function membersEntry(members: Membership): MetadataChange {
   return { space: 'meta', name: MEMBERS, bytes: encoded(members) };
 }
 
-function noteNamed(notes: readonly MetadataEntry[], name: string): unknown {
-  const note = notes.find((one) => one.name === name);
-  if (note === undefined) return undefined;
+function decodeEntry(metadata: readonly MetadataEntry[], name: string): unknown {
+  const entry = metadata.find((one) => one.name === name);
+  if (entry === undefined) return undefined;
   try {
-    return JSON.parse(new TextDecoder().decode(note.bytes)) as unknown;
+    return JSON.parse(new TextDecoder().decode(entry.bytes)) as unknown;
   } catch {
     throw damaged(name);
   }

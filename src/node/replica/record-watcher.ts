@@ -12,7 +12,7 @@ export interface RecordWatcher {
    * Called instead of `changed` for a write from the node that owns the key. Such a write builds on the previous state,
    * so it needs no conflict check.
    */
-  followed(step: RecordStep): void;
+  ownerWriteApplied(step: RecordStep): void;
   /** Called when a last-writer-wins write arrives that is older than the local record. */
   late(message: AcceptMessage, record: ReplicaRecord): void;
   /** Called when any write arrives that the replica already has, or rejects for a higher ballot. */

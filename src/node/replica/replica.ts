@@ -38,7 +38,7 @@ import {
 import type { GetRequest } from '../../core/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
-import type { FollowCodec, RecordCodec } from '../../ports/codecs.js';
+import type { OwnerWriteCodec, RecordCodec } from '../../ports/codecs.js';
 import type { Random } from '../../ports/random.js';
 import type { MetadataChange, Store, StoreBatch } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
@@ -69,7 +69,7 @@ interface ReplicaOptions {
   readonly cacheBytesMax: number;
   /** How many created keys the replica remembers for scans. Only tests set it. */
   readonly createdKeysMax?: number | undefined;
-  readonly followCodec: FollowCodec;
+  readonly ownerWriteCodec: OwnerWriteCodec;
   readonly recordCodec: RecordCodec;
   /**
    * The highest ballot of any purged tombstone. Keys without a record reject older ballots, so a delayed write cannot
@@ -77,7 +77,7 @@ interface ReplicaOptions {
    */
   readonly floor: Ballot;
   /** Returns a metadata entry to piggyback on the next commit. */
-  readonly besides: () => MetadataChange | undefined;
+  readonly piggyback: () => MetadataChange | undefined;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -118,8 +118,8 @@ export class Replica {
       floor: () => this.#floor,
       summarize: () => this.#watcher.summarize?.(),
     });
-    const followed = (step: RecordStep): void => this.#watcher.followed(step);
-    this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, followed });
+    const ownerWriteApplied = (step: RecordStep): void => this.#watcher.ownerWriteApplied(step);
+    this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, ownerWriteApplied });
     this.#context = new Context(options.clock, () => this.#floor);
   }
 
@@ -139,8 +139,8 @@ export class Replica {
   }
 
   /** Writes a metadata entry in the same commit as the records changed in this event loop iteration. */
-  note(change: MetadataChange): void {
-    this.#commit.addNote(change);
+  writeMetadata(change: MetadataChange): void {
+    this.#commit.addMetadata(change);
   }
 
   /** Calls `run` once all record and metadata changes made so far are durable. */
@@ -171,7 +171,7 @@ export class Replica {
         return;
       }
       this.#floor = maxBallot(this.#floor, floor);
-      this.#commit.addNote(floorEntry(this.#floor));
+      this.#commit.addMetadata(floorEntry(this.#floor));
       this.#change(key, entry, emptyRecord(this.#floor), this.#options.self.node);
       this.#commit.whenDurable(entry.commit, () => {
         done(true);
@@ -212,7 +212,7 @@ export class Replica {
   raiseFloor(floor: Ballot): void {
     if (compareBallots(floor, this.#floor) <= 0) return;
     this.#floor = floor;
-    this.#commit.addNote(floorEntry(floor));
+    this.#commit.addMetadata(floorEntry(floor));
   }
 
   /** Passes the current record to `use` once it is durable. */
@@ -308,8 +308,8 @@ export class Replica {
   }
 
   #accept(entry: CachedRecord, message: AcceptMessage, from: string): PeerReply {
-    const { key, ballot, state, precedent, base } = message;
-    const result = accept(entry.record, ballot, state, this.#context, precedent);
+    const { key, ballot, state, skewEvidence, base } = message;
+    const result = accept(entry.record, ballot, state, this.#context, skewEvidence);
     if (result.kind === 'changed') {
       this.#change(key, entry, result.record, from, base);
       return ACCEPTED;
@@ -329,9 +329,9 @@ export class Replica {
     return result;
   }
 
-  #prepare(entry: CachedRecord, { key, ballot, precedent }: PrepareMessage, from: string): PeerReply {
+  #prepare(entry: CachedRecord, { key, ballot, skewEvidence }: PrepareMessage, from: string): PeerReply {
     const before = atFloor(entry.record, this.#floor);
-    const result = prepare(before, ballot, this.#context, precedent);
+    const result = prepare(before, ballot, this.#context, skewEvidence);
     if (result.kind !== 'changed') return result;
     this.#change(key, entry, result.record, from);
     const { accepted, state, maxOpTime } = before;
@@ -350,12 +350,12 @@ export class Replica {
     const { node } = this.#options.self;
     // A rejection for a key without a record may reveal the minimum ballot for such keys (the floor). That ballot may
     // not be on disk yet, so wait for all pending writes.
-    const mayTellFloor = reply.kind === 'nack' && isNone(reply.accepted);
-    if (entry.commit === 0 && !mayTellFloor) return sink.onReply(token, node, reply);
+    const mayReportFloor = reply.kind === 'nack' && isNone(reply.accepted);
+    if (entry.commit === 0 && !mayReportFloor) return sink.onReply(token, node, reply);
     const answer = (): void => {
       sink.onReply(token, node, reply);
     };
-    if (mayTellFloor) this.#commit.whenWritten(answer);
+    if (mayReportFloor) this.#commit.whenWritten(answer);
     else this.#commit.whenDurable(entry.commit, answer);
   }
 }

@@ -77,7 +77,7 @@ export class ClientAdmission {
   #bucketOf(client: string, nowMs: number): TokenBucket {
     const known = this.#buckets.get(client);
     if (known !== undefined) return known;
-    if (!this.#hasRoom(nowMs)) {
+    if (!this.#hasCapacity(nowMs)) {
       this.#sharedMs = nowMs;
       return this.#others;
     }
@@ -88,7 +88,7 @@ export class ClientAdmission {
     return bucket;
   }
 
-  #hasRoom(nowMs: number): boolean {
+  #hasCapacity(nowMs: number): boolean {
     if (this.#buckets.size < this.#clientsMax) return true;
     if (nowMs - this.#sweptMs < SWEEP_AFTER_MS) return false;
     this.#sweptMs = nowMs;

@@ -57,10 +57,10 @@ export function writeResult(
 /** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
 export function shortfallOf(
   context: CoordinatorContext,
-  { homes, level }: PendingRequest,
+  { replicas, level }: PendingRequest,
   acknowledged: number,
 ): Shortfall {
-  const required = requiredReplicas(level, homes.length);
-  const missing = replicasIn(homes, acknowledged === 0 ? unreachableOf(context, homes) : ~acknowledged);
-  return { level, required, received: homes.length - missing.length, missing };
+  const required = requiredReplicas(level, replicas.length);
+  const missing = replicasIn(replicas, acknowledged === 0 ? unreachableOf(context, replicas) : ~acknowledged);
+  return { level, required, received: replicas.length - missing.length, missing };
 }

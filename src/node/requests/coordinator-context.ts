@@ -2,7 +2,7 @@
 import type { Ballot, Micros, ProcessId } from '../../core/register/ballot.js';
 import type { BallotGenerator } from '../../core/register/hlc.js';
 import type { AcceptMessage, PeerMessage } from '../../core/register/peer-message.js';
-import { precedentOf } from '../../core/register/register.js';
+import { skewEvidenceOf } from '../../core/register/register.js';
 import { isReserved } from '../../core/idempotency-record.js';
 import { countBits, majority } from '../../core/level.js';
 import type { ReceiptShapes } from '../../core/receipt.js';
@@ -95,9 +95,10 @@ export class CallsInProgress {
 }
 
 /** Returns the bitmask, in ring order, of a key's unreachable replicas. */
-export function unreachableOf({ links, self }: CoordinatorContext, homes: readonly string[]): number {
+export function unreachableOf({ links, self }: CoordinatorContext, replicas: readonly string[]): number {
   let mask = 0;
-  for (let i = 0; i < homes.length; i += 1) if (homes[i] !== self.node && !links.reachable(homes[i]!)) mask |= 1 << i;
+  for (let i = 0; i < replicas.length; i += 1)
+    if (replicas[i] !== self.node && !links.reachable(replicas[i]!)) mask |= 1 << i;
   return mask;
 }
 
@@ -106,38 +107,38 @@ export function isOrderedByTime({ shapes }: CoordinatorContext, key: string): bo
   return shapes.ordersByTime && !isReserved(key);
 }
 
-export function reachesMajority(context: CoordinatorContext, homes: readonly string[]): boolean {
-  return homes.length - countBits(unreachableOf(context, homes)) >= majority(homes.length);
+export function reachesMajority(context: CoordinatorContext, replicas: readonly string[]): boolean {
+  return replicas.length - countBits(unreachableOf(context, replicas)) >= majority(replicas.length);
 }
 
 /**
  * Sends a message to a key's replicas, the local one first. Replicas whose link is down or full are reported as
- * `unreachable` immediately. `replicas` selects some of the key's replicas, `homes`.
+ * `unreachable` immediately. `targets` selects some of `replicas`.
  */
 export function sendToReplicas(
   context: CoordinatorContext,
-  homes: readonly string[],
+  replicas: readonly string[],
   message: PeerMessage,
   sink: ReplySink,
   token: number,
-  replicas = homes,
+  targets = replicas,
 ): void {
   const { self, replica, links, ring } = context;
   // A rebalance has moved the key. Fail this attempt, so that the request is retried on the new replicas.
-  if (!ring.isAt(message.key, homes)) return replicas.forEach((id) => sink.onReply(token, id, UNREACHABLE));
-  if (replicas.includes(self.node)) replica.handle(message, sink, token);
-  const others = replicas.filter((id) => id !== self.node && links.canSend(id));
+  if (!ring.isAt(message.key, replicas)) return targets.forEach((id) => sink.onReply(token, id, UNREACHABLE));
+  if (targets.includes(self.node)) replica.handle(message, sink, token);
+  const others = targets.filter((id) => id !== self.node && links.canSend(id));
   links.request(others, message, sink, token);
-  if (others.length + 1 >= replicas.length && replicas.includes(self.node)) return;
-  for (const id of replicas) if (id !== self.node && !others.includes(id)) sink.onReply(token, id, UNREACHABLE);
+  if (others.length + 1 >= targets.length && targets.includes(self.node)) return;
+  for (const id of targets) if (id !== self.node && !others.includes(id)) sink.onReply(token, id, UNREACHABLE);
 }
 
 /**
- * Builds the Paxos accept message that copies an existing record to a replica (docs/protocol.md rule 16). `precedent`
- * shows that the ballot already exists, so a future-dated record is not rejected for clock skew.
+ * Builds the Paxos accept message that copies an existing record to a replica (docs/protocol.md rule 16).
+ * `skewEvidence` shows that the ballot already exists, so a future-dated record is not rejected for clock skew.
  */
 export function repairAccept(clock: Clock, key: string, ballot: Ballot, state: State): AcceptMessage {
-  return { kind: 'accept', key, ballot, state, precedent: precedentOf(ballot, clock.physicalMicros()) };
+  return { kind: 'accept', key, ballot, state, skewEvidence: skewEvidenceOf(ballot, clock.physicalMicros()) };
 }
 
 export function serverMicros(clock: Clock, startedMs: number): Micros {

@@ -4,7 +4,7 @@ import { countBits, majority, perLevel, replicasIn, requiredReplicas, type Level
 import { isConsensus, servesWithoutMajority, type Policy, type PolicyState } from '../../core/policy.js';
 import type { ReplicaRecord as Held } from '../../core/register/register.js';
 import type { GetRequest, MutateRequest } from '../../core/request.js';
-import { LwwCall, type Hinting } from './lww-call.js';
+import { LwwCall, type HintSender } from './lww-call.js';
 import { LwwBatch } from './lww-batch.js';
 import { MutationCall } from './mutation-call.js';
 import type { PendingRequest } from './pending-request.js';
@@ -17,49 +17,49 @@ import { valueReply } from '../../core/value-reply.js';
 
 export class Coordinator {
   readonly #context: CoordinatorContext;
-  readonly #policies: { readonly stand: PolicyState };
-  readonly #hinting: Hinting;
+  readonly #policies: { readonly policyState: PolicyState };
+  readonly #hintSender: HintSender;
   readonly #lwwWrites: CoordinatorContext['ownerWrites'];
   readonly #reads: Readonly<Record<Level, { take(pending: PendingRequest<GetRequest>): boolean }>>;
 
-  /** `policies.stand` is the node's current policy. */
-  constructor(context: CoordinatorContext, policies: { readonly stand: PolicyState }, hinting: Hinting) {
+  /** `policies.policyState` is the node's current policy. */
+  constructor(context: CoordinatorContext, policies: { readonly policyState: PolicyState }, hintSender: HintSender) {
     this.#context = context;
     this.#policies = policies;
-    this.#hinting = hinting;
-    this.#lwwWrites = new RequestBatcher((_, bulk) => new LwwBatch(context, bulk, hinting));
+    this.#hintSender = hintSender;
+    this.#lwwWrites = new RequestBatcher((_, bulk) => new LwwBatch(context, bulk, hintSender));
     this.#reads = perLevel((level) => new RequestBatcher((replicas) => this.#readRound(level, replicas)));
   }
 
   get #policy(): Policy {
-    return this.#policies.stand.policy;
+    return this.#policies.policyState.policy;
   }
 
   get(pending: PendingRequest<GetRequest>): void {
-    const { homes, level, request } = pending;
+    const { replicas, level, request } = pending;
     const reachable = this.#countReachable(pending);
-    const required = requiredReplicas(level, homes.length);
-    if (reachable < majority(homes.length) && !servesWithoutMajority(this.#policy)) {
+    const required = requiredReplicas(level, replicas.length);
+    if (reachable < majority(replicas.length) && !servesWithoutMajority(this.#policy)) {
       if (request.allowStale) this.#readLocally(pending);
-      else this.#refuse(pending, majority(homes.length), reachable);
+      else this.#refuse(pending, majority(replicas.length), reachable);
     } else if (level === 'ONE') this.#readLocally(pending);
     else if (reachable >= required) this.#read(pending, required, this.#isConsistent(pending), false);
     else if (!servesWithoutMajority(this.#policy)) this.#refuse(pending, required, reachable);
     else {
-      const met = reachable >= majority(homes.length);
-      this.#read(pending, met ? majority(homes.length) : reachable, met && this.#isConsistent(pending), true);
+      const met = reachable >= majority(replicas.length);
+      this.#read(pending, met ? majority(replicas.length) : reachable, met && this.#isConsistent(pending), true);
     }
   }
 
   mutate(pending: PendingRequest<MutateRequest>): void {
-    const { homes, level, request } = pending;
+    const { replicas, level, request } = pending;
     const reachable = this.#countReachable(pending);
-    const required = requiredReplicas(level, homes.length);
-    const hasMajority = reachable >= majority(homes.length);
+    const required = requiredReplicas(level, replicas.length);
+    const hasMajority = reachable >= majority(replicas.length);
     const { form } = request.operation;
     const degraded = reachable < required;
     if (!hasMajority && (form === 'consensus' || !servesWithoutMajority(this.#policy))) {
-      this.#refuse(pending, Math.max(required, majority(homes.length)), reachable);
+      this.#refuse(pending, Math.max(required, majority(replicas.length)), reachable);
     } else if (degraded && !servesWithoutMajority(this.#policy)) this.#refuse(pending, required, reachable);
     else if (form !== 'latency' && hasMajority) {
       if (!degraded && this.#tryBatch(pending, this.#context.ownerWrites)) return;
@@ -67,7 +67,7 @@ export class Coordinator {
     } else {
       if (!degraded && hasMajority && this.#tryBatch(pending, this.#lwwWrites)) return;
       const plan = { required: degraded ? reachable : required, degraded };
-      new LwwCall(this.#context, pending, plan, this.#hinting).start();
+      new LwwCall(this.#context, pending, plan, this.#hintSender).start();
     }
   }
 
@@ -105,11 +105,11 @@ export class Coordinator {
 
   #replyLocally(pending: PendingRequest<GetRequest>, { state, accepted }: Held): void {
     const { clock, links, self, shapes } = this.#context;
-    const { homes, level, startedMs, request } = pending;
+    const { replicas, level, startedMs, request } = pending;
     const expired = state !== null && state.expiresAt > 0 && state.isExpired(links.now());
     const receipt = pending.receipt(shapes, {
       guarantee: 'eventual',
-      answered: 2 ** homes.indexOf(self.node),
+      answered: 2 ** replicas.indexOf(self.node),
       durableCopies: 1,
       rounds: 0,
       degraded: level !== 'ONE',
@@ -119,9 +119,9 @@ export class Coordinator {
   }
 
   #refuse(pending: PendingRequest, required: number, received: number): void {
-    const { homes, level, request } = pending;
-    const shortfall = { level, required, received, missing: replicasIn(homes, pending.unreachable) };
-    const noMajority = received < majority(homes.length);
+    const { replicas, level, request } = pending;
+    const shortfall = { level, required, received, missing: replicasIn(replicas, pending.unreachable) };
+    const noMajority = received < majority(replicas.length);
     const isDecided = request.kind === 'mutate' && request.operation.form === 'consensus';
     pending.answer(
       noMajority ? refusals.noMajority(this.#policy, isDecided, shortfall) : refusals.unavailable(shortfall),
@@ -130,7 +130,7 @@ export class Coordinator {
 
   /** Returns the number of reachable replicas, and records the unreachable ones for the receipt. */
   #countReachable(pending: PendingRequest): number {
-    pending.unreachable = unreachableOf(this.#context, pending.homes);
-    return pending.homes.length - countBits(pending.unreachable);
+    pending.unreachable = unreachableOf(this.#context, pending.replicas);
+    return pending.replicas.length - countBits(pending.unreachable);
   }
 }

@@ -36,7 +36,7 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
   /** Adds a write that is at the head of its key's queue. The batch releases the queue when the write ends. */
   take(pending: PendingRequest<MutateRequest>): boolean {
     const { replica, self, mint, clock, firstWrites, timed } = this.context;
-    const { key, homes, startedMs, request } = pending;
+    const { key, replicas, startedMs, request } = pending;
     const { operation, name } = request;
     const base = State.absent(Math.max(replica.floor.time, firstWrites.peerFloor));
     const ballot = mint.mint(key, clock.physicalMicros(), operation.id.time);
@@ -44,11 +44,11 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
     const terms = { ballot, owner: self, now: this.#now, windowSize: OP_WINDOW_SIZE, lifetime };
     const { state, outcomes } = applyOperations(base, [operation], terms);
     const outcome = outcomes[0]!;
-    const message = { kind: 'accept', key, ballot, state, precedent: undefined, base: undefined } as const;
+    const message = { kind: 'accept', key, ballot, state, skewEvidence: undefined, base: undefined } as const;
     if (outcome.kind !== 'applied' || !replica.promiseFirst(message)) return false;
-    const required = majority(homes.length);
+    const required = majority(replicas.length);
     const decided = operation.mutation.expect !== null || name !== null;
-    this.timed ??= timed({ homes, required, startedMs });
+    this.timed ??= timed({ replicas, required, startedMs });
     this.add({
       pending,
       required,
@@ -109,7 +109,7 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
     this.#acceptLocally(this.rows.filter((row) => row.holding !== 0 && !row.isPrepared));
     for (const row of this.rows) {
       if (!row.isPrepared || row.refused === 0) continue;
-      this.context.links.request(replicasIn(row.pending.homes, row.refused), row.message, IGNORE_REPLY, 0);
+      this.context.links.request(replicasIn(row.pending.replicas, row.refused), row.message, IGNORE_REPLY, 0);
       row.refused = 0;
     }
     super.decide();

@@ -8,7 +8,9 @@ import { FirstWriteBatch } from './first-write-batch.js';
 import type { PendingRequest } from './pending-request.js';
 import { RequestBatcher } from './request-batch.js';
 
-/** With fewer requests in flight there is little CPU time to save, and more of the slow path's failures are definite. */
+/**
+ * With fewer requests in flight there is little CPU time to save, and more of the slow path's failures are definite.
+ */
 const LOAD_MIN = 16;
 
 export class FirstWrites {
@@ -25,20 +27,20 @@ export class FirstWrites {
     return this.#isWorthwhile(pending) && this.#isEligible(pending) && this.#batches.take(pending);
   }
 
-  #isWorthwhile({ key, homes }: PendingRequest<MutateRequest>): boolean {
+  #isWorthwhile({ key, replicas }: PendingRequest<MutateRequest>): boolean {
     const { self, links, prepareQuorums } = this.context();
-    if (this.load.requests >= this.loadMin && prepareQuorums.of(homes) !== homes) return true;
+    if (this.load.requests >= this.loadMin && prepareQuorums.of(replicas) !== replicas) return true;
     // Updates with opIds run one at a time per key, so each round trip between zones lowers their rate.
     const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_SPREAD_AFTER_MS;
-    return isIdempotencyRecordKey(key) && homes.every((id) => id === self.node || isFar(id));
+    return isIdempotencyRecordKey(key) && replicas.every((id) => id === self.node || isFar(id));
   }
 
-  #isEligible({ key, homes, level, unreachable, request }: PendingRequest<MutateRequest>): boolean {
+  #isEligible({ key, replicas, level, unreachable, request }: PendingRequest<MutateRequest>): boolean {
     const { self, links, ring } = this.context();
-    if (homes.length !== 3 || unreachable !== 0 || level === 'ALL' || request.operation.form === 'latency')
+    if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL' || request.operation.form === 'latency')
       return false;
-    const shouldOwn = isReserved(key) ? isIdempotencyRecordKey(key) : homes[0] === self.node;
-    if (!shouldOwn || !ring.isAt(key, homes)) return false;
-    return homes.every((id) => id === self.node || links.supports(id, 'firstWrites'));
+    const shouldOwn = isReserved(key) ? isIdempotencyRecordKey(key) : replicas[0] === self.node;
+    if (!shouldOwn || !ring.isAt(key, replicas)) return false;
+    return replicas.every((id) => id === self.node || links.supports(id, 'firstWrites'));
   }
 }

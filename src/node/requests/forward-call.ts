@@ -19,13 +19,13 @@ export class ForwardCall implements ReplySink, Ticking {
 
   start(): void {
     const { links, calls } = this.#context;
-    const { homes, level, request } = this.#pending;
-    const target = homes.find((id) => links.reachable(id) && canForwardTo(this.#context, id, request));
+    const { replicas, level, request } = this.#pending;
+    const target = replicas.find((id) => links.reachable(id) && canForwardTo(this.#context, id, request));
     if (target !== undefined) {
       calls.begins(this);
       links.forward(target, links.supports(target, 'reservations') ? request : withoutReservation(request), this, 0);
-    } else if (homes.some((id) => links.reachable(id))) this.#pending.answer(refusals.incrementUnsupported());
-    else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: homes }));
+    } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(refusals.incrementUnsupported());
+    else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: replicas }));
   }
 
   onReply(_token: number, from: string, reply: PeerAnswer): void {

@@ -94,7 +94,7 @@ export class ForwardedWrite implements ReplySink, Ticking {
   #takeOver(): void {
     const { pending, context } = this;
     if (this.#local !== 'idle' || pending.isAnswered || context.clock.monotonicMs() >= pending.deadlineMs) return;
-    if (!context.ring.isAt(pending.key, pending.homes)) return;
+    if (!context.ring.isAt(pending.key, pending.replicas)) return;
     // The two nodes would assign different ids, and apply the write twice.
     if (hasUnassignedId(pending.request.operation) && this.#remoteFailure?.error.definite !== true) return;
     this.#local = 'running';

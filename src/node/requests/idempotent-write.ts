@@ -272,12 +272,12 @@ export class IdempotentWrite implements Ticking {
   }
 
   #recorded({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
-    const { homes, startedMs } = this.#pending;
-    this.#pending.unreachable = unreachableOf(this.#context, homes);
+    const { replicas, startedMs } = this.#pending;
+    this.#pending.unreachable = unreachableOf(this.#context, replicas);
     const receipt = this.#pending.receipt(this.#context.shapes, {
       guarantee,
       answered: 0,
-      durableCopies: majority(homes.length),
+      durableCopies: majority(replicas.length),
       rounds: 1,
       replayed: true,
       decided: true,

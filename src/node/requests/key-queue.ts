@@ -11,7 +11,7 @@ export interface QueuedCall {
   /** Whether the call retries owner writes. Such calls go ahead of all other waiting calls (rule 6f). */
   readonly isRetry?: boolean;
   /** Called on a waiting retry when another round has chosen a state, which may already include its writes. */
-  onChosen?(homes: readonly string[], proposer: Proposer): void;
+  onChosen?(replicas: readonly string[], proposer: Proposer): void;
   /** Starts the call when it reaches the head of the queue. It must call {@link KeyQueue.leave} when it ends. */
   enter(): void;
   /** Merges another call's operations into this call. Returns false if they cannot be combined. */
@@ -36,16 +36,16 @@ export class KeyQueue {
       return call.enter();
     }
     const { waiting } = queue;
-    const place = call.isRetry === true ? waiting.findLastIndex(({ isRetry }) => isRetry) + 1 : waiting.length;
-    const before = waiting.findLast((other, index) => index < place && !other.hasEnded);
-    if (before?.absorb(call) !== true) waiting.splice(place, 0, call);
+    const position = call.isRetry === true ? waiting.findLastIndex(({ isRetry }) => isRetry) + 1 : waiting.length;
+    const before = waiting.findLast((other, index) => index < position && !other.hasEnded);
+    if (before?.absorb(call) !== true) waiting.splice(position, 0, call);
   }
 
   /** Shows the result of a successful round to the key's waiting retries. */
-  chosen(key: string, homes: readonly string[], proposer: Proposer): void {
+  chosen(key: string, replicas: readonly string[], proposer: Proposer): void {
     const waiting = this.#queues.get(key)?.waiting;
     if (waiting?.[0]?.isRetry !== true) return;
-    for (const call of waiting.filter(({ isRetry }) => isRetry)) call.onChosen?.(homes, proposer);
+    for (const call of waiting.filter(({ isRetry }) => isRetry)) call.onChosen?.(replicas, proposer);
   }
 
   /** Releases the key and starts the next waiting call. */

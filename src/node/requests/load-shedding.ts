@@ -33,7 +33,7 @@ export class Admission {
   }
 
   /** Whether a request would be admitted. Reserves nothing, so use it only for requests answered synchronously. */
-  hasRoomFor(bytes: number, connection = ''): boolean {
+  hasCapacityFor(bytes: number, connection = ''): boolean {
     return this.#problem(bytes, this.#accounts.get(connection) ?? NOTHING) === undefined;
   }
 

@@ -31,12 +31,12 @@ interface ListDeps {
 
 /** Lists one page of this node's keys in a range. */
 export function listLocalKeys(
-  parts: ListDeps,
+  deps: ListDeps,
   request: ListRequest,
   connection: string,
   done: (reply: Reply) => void,
 ): void {
-  const { self, ring, store, admission, node } = parts;
+  const { self, ring, store, admission, node } = deps;
   if (request.members !== undefined && request.members !== node.epochs.config)
     return done(refusals.membershipMismatch());
   const range = publicRange(request);
@@ -50,7 +50,7 @@ export function listLocalKeys(
   store.range(range, Math.min(Math.max(1, request.limit), LIST_BATCH_MAX), (error, page) => {
     const ballot = { time: 1, node: self.node, incarnation: self.incarnation, sub: 0 };
     // A sole replica is a majority, so the SDK would trust any tombstone that it lists.
-    const ballotOf = (key: string): Ballot | undefined => (ring.homeReplicas(key).length > 1 ? ballot : undefined);
+    const ballotOf = (key: string): Ballot | undefined => (ring.replicasOf(key).length > 1 ? ballot : undefined);
     answer(error, keyPageOf(page, { now: node.now(), ballotOf }));
   });
 }

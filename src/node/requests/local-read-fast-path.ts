@@ -13,7 +13,7 @@ import { valueReply } from '../../core/value-reply.js';
 
 /** The node's clock and request statistics. */
 interface FastPathNode extends NodeClock {
-  readonly live: { readLocally(key: string, homes: readonly string[], reply: ValueReply): void };
+  readonly live: { readLocally(key: string, replicas: readonly string[], reply: ValueReply): void };
 }
 
 export class LocalReadFastPath {
@@ -27,37 +27,37 @@ export class LocalReadFastPath {
     this.#measuredMicros = undefined;
   };
 
-  /** `policies.stand` is the node's current policy. */
+  /** `policies.policyState` is the node's current policy. */
   constructor(
     private readonly node: FastPathNode,
     private readonly context: CoordinatorContext,
-    private readonly policies: { readonly stand: PolicyState },
+    private readonly policies: { readonly policyState: PolicyState },
     private readonly admission: Admission,
   ) {}
 
   /** Returns the reply, or undefined if the read needs the normal request path. */
   answer(request: GetRequest, caller: Caller | undefined): ValueReply | undefined {
     const { node, context, admission } = this;
-    const { policy } = this.policies.stand;
+    const { policy } = this.policies.policyState;
     if ((request.level ?? defaultLevel(policy)) !== 'ONE') return undefined;
     const startedMs = this.#measuredMicros === undefined ? context.clock.monotonicMs() : 0;
     if (refusalOf(request, 'client', node) !== undefined) return undefined;
-    if (!admission.hasRoomFor(sizeOf(request), caller?.connection)) return undefined;
-    const homes = context.ring.homeReplicas(request.key);
-    if (!homes.includes(context.self.node) || unreachableOf(context, homes) !== 0) return undefined;
+    if (!admission.hasCapacityFor(sizeOf(request), caller?.connection)) return undefined;
+    const replicas = context.ring.replicasOf(request.key);
+    if (!replicas.includes(context.self.node) || unreachableOf(context, replicas) !== 0) return undefined;
     const record = context.replica.cachedDurable(request);
     if (record === undefined) return undefined;
     const { accepted, state } = record;
     const expired = state !== null && state.expiresAt > 0 && state.isExpired(node.now());
-    const known = this.#receipts.get(homes);
-    const receipt = known?.policy === policy ? known : this.#receiptOf(homes);
+    const known = this.#receipts.get(replicas);
+    const receipt = known?.policy === policy ? known : this.#receiptOf(replicas);
     const reply = valueReply(
       request,
       { accepted, state, expired },
       receipt,
       this.#measuredMicros ?? this.#measure(startedMs),
     );
-    node.live.readLocally(request.key, homes, reply);
+    node.live.readLocally(request.key, replicas, reply);
     return reply;
   }
 
@@ -69,19 +69,19 @@ export class LocalReadFastPath {
     return this.#measuredMicros;
   }
 
-  #receiptOf(homes: readonly string[]): ReceiptShape {
+  #receiptOf(replicas: readonly string[]): ReceiptShape {
     const { shapes, self } = this.context;
-    const receipt = shapes.of(homes, {
+    const receipt = shapes.of(replicas, {
       operation: 'get',
       level: 'ONE',
       guarantee: 'eventual',
       required: 1,
-      answered: 2 ** homes.indexOf(self.node),
+      answered: 2 ** replicas.indexOf(self.node),
       unreachable: 0,
       durableCopies: 1,
       rounds: 0,
     });
-    this.#receipts.set(homes, receipt);
+    this.#receipts.set(replicas, receipt);
     return receipt;
   }
 }

@@ -7,7 +7,7 @@ import type { Ballot } from '../../core/register/ballot.js';
 import type { WriteMessage } from '../../core/register/peer-message.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import type { MutateReply, MutateRequest } from '../../core/request.js';
-import { LwwCall, lwwReceipt, lwwReply, type Hinting } from './lww-call.js';
+import { LwwCall, lwwReceipt, lwwReply, type HintSender } from './lww-call.js';
 import type { PendingRequest } from './pending-request.js';
 import { RequestBatch, type Row } from './request-batch.js';
 import type { CoordinatorContext } from './coordinator-context.js';
@@ -21,18 +21,18 @@ export class LwwBatch extends RequestBatch<LwwRow> {
   constructor(
     context: CoordinatorContext,
     bulk: boolean,
-    private readonly hinting: Hinting,
+    private readonly hintSender: HintSender,
   ) {
     super(context, bulk);
   }
 
   take(pending: PendingRequest<MutateRequest>): boolean {
     const { replica, timed } = this.context;
-    const { key, homes, level, startedMs, request } = pending;
+    const { key, replicas, level, startedMs, request } = pending;
     const base = replica.applyLwwWrite(key, request.operation);
     if (base === undefined) return false;
-    const required = requiredReplicas(level, homes.length);
-    this.timed ??= timed({ homes, required, startedMs });
+    const required = requiredReplicas(level, replicas.length);
+    this.timed ??= timed({ replicas, required, startedMs });
     this.add({ pending, required, base, weak: false, decided: false, holding: 0, lost: 0, isAnswered: false });
     return true;
   }
@@ -59,6 +59,6 @@ export class LwwBatch extends RequestBatch<LwwRow> {
   }
 
   protected runIndividually({ pending, required }: LwwRow): void {
-    new LwwCall(this.context, pending, { required, degraded: false }, this.hinting).start();
+    new LwwCall(this.context, pending, { required, degraded: false }, this.hintSender).start();
   }
 }

@@ -25,10 +25,17 @@ import {
 } from './coordinator-context.js';
 
 /** Hinted handoff: stores writes for unreachable replicas on fallback nodes. */
-export interface Hinting {
+export interface HintSender {
   /** Returns up to `count` nodes that can store hints for the key. */
   fallbacks(key: string, count: number): readonly string[];
-  hint(keeper: string, target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void;
+  hint(
+    fallback: string,
+    target: string,
+    key: string,
+    ballot: Ballot,
+    state: State,
+    done: (kept: boolean) => void,
+  ): void;
 }
 
 interface LwwPlan {
@@ -42,7 +49,7 @@ export class LwwCall implements ReplySink, Ticking {
   readonly #pending: PendingRequest<MutateRequest>;
   readonly #plan: LwwPlan;
   readonly #write: LwwWrite;
-  readonly #hinting: Hinting;
+  readonly #hintSender: HintSender;
   /** Bitmask of the replicas for which a fallback node has stored a hint. */
   #hintedMask = 0;
   #hintsAwaited = 0;
@@ -55,24 +62,29 @@ export class LwwCall implements ReplySink, Ticking {
   /** Whether the write is being retried with two-phase consensus. */
   #isOnSlowPath = false;
 
-  constructor(context: CoordinatorContext, pending: PendingRequest<MutateRequest>, plan: LwwPlan, hinting: Hinting) {
+  constructor(
+    context: CoordinatorContext,
+    pending: PendingRequest<MutateRequest>,
+    plan: LwwPlan,
+    hintSender: HintSender,
+  ) {
     this.#context = context;
     this.#pending = pending;
     this.#plan = plan;
-    this.#hinting = hinting;
-    this.#write = new LwwWrite(pending.homes, pending.request.operation.id, plan.required);
+    this.#hintSender = hintSender;
+    this.#write = new LwwWrite(pending.replicas, pending.request.operation.id, plan.required);
   }
 
   start(): void {
     this.#context.calls.begins(this);
-    const { key, homes, request } = this.#pending;
+    const { key, replicas, request } = this.#pending;
     const { operation } = request;
     const state = lwwState(operation);
     this.#context.replica.newest(key, ({ accepted: base }) => {
       if (this.#pending.isAnswered) return;
       const ballot = operation.id;
       const sink = this.#timed()?.around(this, 0, ballot) ?? this;
-      sendToReplicas(this.#context, homes, { kind: 'accept', key, ballot, state, base }, sink, 0);
+      sendToReplicas(this.#context, replicas, { kind: 'accept', key, ballot, state, base }, sink, 0);
     });
     if (this.#plan.degraded) this.#hint(state);
   }
@@ -96,7 +108,7 @@ export class LwwCall implements ReplySink, Ticking {
     return (
       reply.kind === 'nack' &&
       reply.accepted.time > this.#context.clock.physicalMicros() + CLOCK_BOUND_MS * 1_000 &&
-      reachesMajority(this.#context, this.#pending.homes)
+      reachesMajority(this.#context, this.#pending.replicas)
     );
   }
 
@@ -114,7 +126,7 @@ export class LwwCall implements ReplySink, Ticking {
         this.#finishIfHinted();
         return;
       case 'prepare':
-        if (reachesMajority(this.#context, this.#pending.homes)) {
+        if (reachesMajority(this.#context, this.#pending.replicas)) {
           this.#prepareInstead();
         } else
           this.#end(
@@ -135,21 +147,21 @@ export class LwwCall implements ReplySink, Ticking {
   }
 
   #timed(): SampledWrite | undefined {
-    const { homes, startedMs } = this.#pending;
-    return this.#context.timed({ homes, required: this.#plan.required, startedMs });
+    const { replicas, startedMs } = this.#pending;
+    return this.#context.timed({ replicas, required: this.#plan.required, startedMs });
   }
 
   #hint(state: State): void {
-    const { key, homes, request, unreachable } = this.#pending;
+    const { key, replicas, request, unreachable } = this.#pending;
     // A replica that is being removed needs no hint.
-    const targets = replicasIn(homes, unreachable).filter((home) => this.#context.ring.isMember(home));
-    const keepers = this.#hinting.fallbacks(key, targets.length);
-    if (keepers.length === 0) return;
+    const targets = replicasIn(replicas, unreachable).filter((replica) => this.#context.ring.isMember(replica));
+    const fallbacks = this.#hintSender.fallbacks(key, targets.length);
+    if (fallbacks.length === 0) return;
     this.#hintsAwaited = targets.length;
     for (const [index, target] of targets.entries()) {
-      this.#hinting.hint(keepers[index % keepers.length]!, target, key, request.operation.id, state, (kept) => {
+      this.#hintSender.hint(fallbacks[index % fallbacks.length]!, target, key, request.operation.id, state, (kept) => {
         this.#hintsAwaited -= 1;
-        if (kept) this.#hintedMask |= 2 ** homes.indexOf(target);
+        if (kept) this.#hintedMask |= 2 ** replicas.indexOf(target);
         this.#finishIfHinted();
       });
     }
@@ -171,10 +183,10 @@ export class LwwCall implements ReplySink, Ticking {
   }
 
   #shortfallError(why: string): Reply {
-    const { homes, level } = this.#pending;
+    const { replicas, level } = this.#pending;
     const acknowledged = this.#write.acknowledgedMask;
     const received = countBits(acknowledged);
-    const missing = replicasIn(homes, ~acknowledged);
+    const missing = replicasIn(replicas, ~acknowledged);
     const shortfall = { level, required: this.#plan.required, received, missing };
     if (this.#write.acceptedMask !== 0)
       return refusals.levelNotMet(shortfall, versionOf(this.#pending.request.operation.id, 0), why);
@@ -206,12 +218,12 @@ export function lwwReceipt(
   { required, degraded }: LwwPlan,
   { accepted, acknowledged, superseded, hinted }: Copies,
 ): ReceiptShape {
-  const { homes } = pending;
+  const { replicas } = pending;
   return pending.receipt(shapes, {
-    guarantee: required >= majority(homes.length) ? 'quorum' : 'eventual',
+    guarantee: required >= majority(replicas.length) ? 'quorum' : 'eventual',
     answered: acknowledged,
     durableCopies: countBits(accepted),
-    rounds: acknowledged === 2 ** homes.indexOf(self.node) ? 0 : 1,
+    rounds: acknowledged === 2 ** replicas.indexOf(self.node) ? 0 : 1,
     degraded,
     hinted,
     superseded,

@@ -19,7 +19,7 @@ export class MajorityPrepare implements ReplySink {
 
   constructor(
     private readonly context: CoordinatorContext,
-    private readonly homes: readonly string[],
+    private readonly replicas: readonly string[],
     private readonly quorum: readonly string[],
     private readonly message: PrepareMessage,
     private readonly sink: ReplySink,
@@ -30,7 +30,7 @@ export class MajorityPrepare implements ReplySink {
   }
 
   start(): void {
-    sendToReplicas(this.context, this.homes, this.message, this, this.token, this.quorum);
+    sendToReplicas(this.context, this.replicas, this.message, this, this.token, this.quorum);
   }
 
   /** Ends the round: nothing more is sent. */
@@ -39,18 +39,18 @@ export class MajorityPrepare implements ReplySink {
   }
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
-    const place = this.quorum.indexOf(from);
-    if (place >= 0) this.#heard |= 1 << place;
+    const index = this.quorum.indexOf(from);
+    if (index >= 0) this.#heard |= 1 << index;
     // The remaining replicas are asked later, and replies from two epochs never count together (rule 18a).
-    const isStale = place < 0 && !this.#isSameEpoch;
+    const isStale = index < 0 && !this.#isSameEpoch;
     this.sink.onReply(token, from, isStale ? STALE_EPOCH : reply);
     if (reply.kind !== 'promised') this.#spread();
   }
 
   tick(nowMs: number): void {
     if (nowMs < this.#spreadAtMs || this.#hasSpread || this.#isOver) return;
-    for (const [place, id] of this.quorum.entries())
-      if ((this.#heard & (1 << place)) === 0) this.context.prepareQuorums.wasLate(id);
+    for (const [index, id] of this.quorum.entries())
+      if ((this.#heard & (1 << index)) === 0) this.context.prepareQuorums.wasLate(id);
     this.#spread();
   }
 
@@ -62,7 +62,7 @@ export class MajorityPrepare implements ReplySink {
   #spread(): void {
     if (this.#hasSpread || this.#isOver) return;
     this.#hasSpread = true;
-    const rest = this.homes.filter((id) => !this.quorum.includes(id));
-    sendToReplicas(this.context, this.homes, this.message, this, this.token, rest);
+    const rest = this.replicas.filter((id) => !this.quorum.includes(id));
+    sendToReplicas(this.context, this.replicas, this.message, this, this.token, rest);
   }
 }

@@ -30,7 +30,7 @@ export class MutationCall implements QueuedCall, Ticking {
   readonly isRetry: boolean;
   readonly #context: CoordinatorContext;
   readonly #key: string;
-  readonly #homes: readonly string[];
+  readonly #replicas: readonly string[];
   #members: readonly Member[];
   /** The running consensus round. Undefined while this call waits behind other operations on the key. */
   #path: SlowPath | undefined;
@@ -38,7 +38,7 @@ export class MutationCall implements QueuedCall, Ticking {
   constructor(context: CoordinatorContext, member: Member) {
     this.#context = context;
     this.#key = member.pending.key;
-    this.#homes = member.pending.homes;
+    this.#replicas = member.pending.replicas;
     this.#members = [member];
     this.isRetry = member.ownerOutcome !== undefined;
   }
@@ -72,7 +72,7 @@ export class MutationCall implements QueuedCall, Ticking {
 
   absorb(other: QueuedCall): boolean {
     // A rebalance may have moved the key between the two calls, and replica bitmasks depend on the replica list.
-    if (!(other instanceof MutationCall) || other.#homes !== this.#homes) return false;
+    if (!(other instanceof MutationCall) || other.#replicas !== this.#replicas) return false;
     if (other.isRetry !== this.isRetry) return false;
     if (this.#members.length + other.#members.length > COMBINED_OPERATIONS_MAX) return false;
     this.#members = [...this.#members, ...other.#members];
@@ -82,8 +82,8 @@ export class MutationCall implements QueuedCall, Ticking {
   }
 
   /** Answers the writes that the chosen state includes. A write at ALL runs its own round, to reach every replica. */
-  onChosen(homes: readonly string[], proposer: Proposer): void {
-    if (homes !== this.#homes) return;
+  onChosen(replicas: readonly string[], proposer: Proposer): void {
+    if (replicas !== this.#replicas) return;
     for (const member of this.#members) {
       const outcome = member.pending.level === 'ALL' ? undefined : includedOutcome(member, proposer);
       if (outcome !== undefined)
@@ -138,7 +138,7 @@ export class MutationCall implements QueuedCall, Ticking {
     const members = this.#members;
     const plan = {
       key: this.#key,
-      homes: this.#homes,
+      replicas: this.#replicas,
       operations: () => members.map(({ pending }) => pending.request.operation),
       mayHaveApplied: members.map(({ mayHaveApplied }) => mayHaveApplied),
       startedMs: Math.min(...members.map(({ pending }) => pending.startedMs)),
@@ -154,7 +154,7 @@ export class MutationCall implements QueuedCall, Ticking {
     const waiting = this.#members.filter(({ pending }) => !pending.isAnswered);
     if (!proposer.isBlocked || waiting.length === 0) return this.#answerAll(proposer, proposer.acknowledgedMask);
     const deadlineMs = Math.min(...waiting.map(({ pending }) => pending.deadlineMs));
-    catchUp(this.#context, { key: this.#key, homes: this.#homes, deadlineMs }, (caughtUp) => {
+    catchUp(this.#context, { key: this.#key, replicas: this.#replicas, deadlineMs }, (caughtUp) => {
       this.#answerAll(proposer, proposer.acknowledgedMask | caughtUp);
     });
   }
@@ -209,7 +209,7 @@ export class MutationCall implements QueuedCall, Ticking {
 
   #applied(proposer: Proposer, member: Member, outcome: Decided, acknowledged: number): Reply {
     const mayDegrade = member.degraded && this.#context.shapes.mayDegrade;
-    if (countBits(acknowledged) < requiredReplicas(member.pending.level, this.#homes.length) && !mayDegrade)
+    if (countBits(acknowledged) < requiredReplicas(member.pending.level, this.#replicas.length) && !mayDegrade)
       return withCounter(
         refusals.levelNotMet(shortfallOf(this.#context, member.pending, acknowledged), outcome.version),
         outcome.counter,

@@ -8,15 +8,15 @@ import { countBits, majority, requiredReplicas } from '../../core/level.js';
 import { NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
 import {
   ownerBallot,
-  type FollowContext,
-  type FollowMessage,
+  type OwnerWriteContext,
+  type OwnerWriteMessage,
   type OwnerTerms,
 } from '../../core/register/owner-path.js';
 import { isLookUp, readsState } from '../../core/register/operation.js';
-import { precedentOf } from '../../core/register/register.js';
+import { skewEvidenceOf } from '../../core/register/register.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import { isIncrement, withCounter, type MutateRequest, type Reply } from '../../core/request.js';
-import type { Follows } from '../../ports/codecs.js';
+import type { OwnerWrites } from '../../ports/codecs.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
 import { MutationCall } from './mutation-call.js';
@@ -35,7 +35,7 @@ interface OwnerRow extends Row<MutateRequest>, UncommittedWrite {
 const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 
 export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink {
-  readonly #context: FollowContext;
+  readonly #context: OwnerWriteContext;
 
   constructor(context: CoordinatorContext, bulk: boolean) {
     super(context, bulk);
@@ -50,17 +50,17 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   /** Adds or refuses a write. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
     const { replica, self, timed, uncommitted } = this.context;
-    const { key, homes, level, startedMs, request } = pending;
+    const { key, replicas, level, startedMs, request } = pending;
     const { operation, above, name } = request;
-    if (isIncrement(request) && !this.#canFollowIncrements(homes)) return false;
+    if (isIncrement(request) && !this.#canFollowIncrements(replicas)) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return this.#refuseIfTooOld(pending, terms);
-    this.timed ??= timed({ homes, required: requiredReplicas(level, homes.length), startedMs });
+    this.timed ??= timed({ replicas, required: requiredReplicas(level, replicas.length), startedMs });
     const { weak } = write.outcome;
     const decided = readsState(operation.mutation) || name !== null;
-    const required = majority(homes.length);
+    const required = majority(replicas.length);
     const row = {
       batch: this,
       pending,
@@ -88,7 +88,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     if (id.time > windowFloor || window.find(id) !== undefined) return false;
     // This floor may not be chosen yet, and an older replica needs a chosen floor to refuse a placeholder id.
     const { links } = this.context;
-    if (pending.homes.some((peer) => links.isUp(peer) && !links.supports(peer, 'writeForwarding'))) return false;
+    if (pending.replicas.some((peer) => links.isUp(peer) && !links.supports(peer, 'writeForwarding'))) return false;
     pending.answer(refusals.tooOld(windowFloor));
     return true;
   }
@@ -150,16 +150,17 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const { counters, replica } = this.context;
     counters.ownerRounds += this.rows.length;
     const changes = this.rows.map(({ write }) => write.change);
-    const logged = replica.ownerPath.sent(this.#followsOf(this.rows), changes);
+    const logged = replica.ownerPath.sent(this.#ownerWritesOf(this.rows), changes);
     this.askAll((rows) => {
-      const { context, messages, packed } = rows === this.rows ? logged : replica.ownerPath.pack(this.#followsOf(rows));
-      return (id, epochs) => ({ kind: 'follow', id, bulk: this.bulk, epochs, context, messages, packed });
+      const { context, messages, packed } =
+        rows === this.rows ? logged : replica.ownerPath.pack(this.#ownerWritesOf(rows));
+      return (id, epochs) => ({ kind: 'ownerWrite', id, bulk: this.bulk, epochs, context, messages, packed });
     });
   }
 
-  #followsOf(rows: readonly OwnerRow[]): Follows {
-    const messages = rows.map(({ pending: { key, request }, write }): FollowMessage => ({
-      kind: 'follow',
+  #ownerWritesOf(rows: readonly OwnerRow[]): OwnerWrites {
+    const messages = rows.map(({ pending: { key, request }, write }): OwnerWriteMessage => ({
+      kind: 'ownerWrite',
       key,
       parent: write.parent,
       operation: request.operation,
@@ -169,7 +170,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
 
   protected override decideOn(row: OwnerRow): void {
     const { pending, required, holding, refused } = row;
-    const { length } = pending.homes;
+    const { length } = pending.replicas;
     const lost = row.lost & ~holding;
     if (countBits(holding) < required) {
       if (length - countBits(lost) < required) this.fallBack(row);
@@ -190,7 +191,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     this.leave(row);
     const { pending, holding } = row;
     catchUp(this.context, pending, (caughtUp) => {
-      const isMet = countBits(holding | caughtUp) === pending.homes.length;
+      const isMet = countBits(holding | caughtUp) === pending.replicas.length;
       const receipt = this.receiptOf(row, holding, holding | caughtUp);
       pending.answer(isMet ? this.#decided(row, receipt) : this.#shortfallError(row));
     });
@@ -230,8 +231,8 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   #sendState(to: string, { pending, write }: OwnerRow, index: number): void {
     const { clock, links } = this.context;
     const { accepted: ballot, state } = write.record;
-    const precedent = precedentOf(write.parent, clock.physicalMicros());
-    links.request([to], { kind: 'accept', key: pending.key, ballot, state, precedent }, this, index);
+    const skewEvidence = skewEvidenceOf(write.parent, clock.physicalMicros());
+    links.request([to], { kind: 'accept', key: pending.key, ballot, state, skewEvidence }, this, index);
   }
 
   /** Sends the key's latest state to a lagging replica, so that the replica can apply later writes on top of it. */

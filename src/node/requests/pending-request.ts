@@ -24,11 +24,11 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
   #done: ((reply: Reply) => void) | undefined;
 
   constructor(
-    private readonly taker: RequestOwner,
+    private readonly owner: RequestOwner,
     readonly request: R,
     readonly level: Level,
     /** The key's replicas in ring order. */
-    readonly homes: readonly string[],
+    readonly replicas: readonly string[],
     /** When the request arrived, in milliseconds on the monotonic clock. */
     readonly startedMs: number,
     done: (reply: Reply) => void,
@@ -39,7 +39,7 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
 
   /** Reserves more bytes until the request is answered. Returns the reason if they do not fit. */
   holdMore(bytes: number): string | undefined {
-    return this.taker.holdMore(this, bytes);
+    return this.owner.holdMore(this, bytes);
   }
 
   get key(): string {
@@ -59,10 +59,10 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
     shapes: ReceiptShapes,
     end: Omit<ReceiptFacts, 'operation' | 'level' | 'required' | 'unreachable'>,
   ): ReceiptShape {
-    const { operation, level, homes, unreachable } = this;
-    const required = requiredReplicas(level, homes.length);
+    const { operation, level, replicas, unreachable } = this;
+    const required = requiredReplicas(level, replicas.length);
     // Copy field by field, because an object spread costs more than the receipt lookup itself.
-    return shapes.of(homes, {
+    return shapes.of(replicas, {
       operation,
       level,
       required,
@@ -83,7 +83,7 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
   /** Creates an attempt that shares this request's deadline and capacity. Its reply goes only to `done`. */
   attempt(request: R, done: (reply: Reply) => void): PendingRequest<R> {
     const owner: RequestOwner = { holdMore: (_, bytes) => this.holdMore(bytes), ended: (_, reply) => done(reply) };
-    const attempt = new PendingRequest(owner, request, this.level, this.homes, this.startedMs, done);
+    const attempt = new PendingRequest(owner, request, this.level, this.replicas, this.startedMs, done);
     attempt.source = this.source;
     return attempt;
   }
@@ -91,7 +91,7 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
   answer(reply: Reply): void {
     const done = this.#done;
     this.#done = undefined;
-    if (done !== undefined) this.taker.ended(this, reply, done);
+    if (done !== undefined) this.owner.ended(this, reply, done);
   }
 }
 

@@ -28,18 +28,18 @@ export class PrepareQuorums {
   ) {}
 
   /**
-   * Returns this node and its nearest peers among `homes`, or `homes` itself if no majority is known to answer
+   * Returns this node and its nearest peers among `replicas`, or `replicas` itself if no majority is known to answer
    * promptly. A primary other than this node is left out if possible, so that this node becomes the key's owner (rule
    * 7c).
    */
-  of(homes: readonly string[]): readonly string[] {
+  of(replicas: readonly string[]): readonly string[] {
     const nowMs = this.clock.monotonicMs();
     if (nowMs >= this.#chosenUntilMs) {
       this.#chosen.clear();
       this.#chosenUntilMs = nowMs + CHOICE_MS;
     }
-    let quorum = this.#chosen.get(homes);
-    if (quorum === undefined) this.#chosen.set(homes, (quorum = this.#choose(homes, nowMs)));
+    let quorum = this.#chosen.get(replicas);
+    if (quorum === undefined) this.#chosen.set(replicas, (quorum = this.#choose(replicas, nowMs)));
     return quorum;
   }
 
@@ -49,21 +49,21 @@ export class PrepareQuorums {
     this.#chosenUntilMs = 0;
   }
 
-  #choose(homes: readonly string[], nowMs: number): readonly string[] {
+  #choose(replicas: readonly string[], nowMs: number): readonly string[] {
     const { self, links } = this;
-    const size = majority(homes.length);
-    const prompt = homes.filter((id) => nowMs >= (this.#avoidedUntilMs.get(id) ?? 0));
-    if (size === homes.length || !prompt.includes(self)) return homes;
+    const size = majority(replicas.length);
+    const responsive = replicas.filter((id) => nowMs >= (this.#avoidedUntilMs.get(id) ?? 0));
+    if (size === replicas.length || !responsive.includes(self)) return replicas;
     const roundTripMs = (id: string): number => links.clocks.measured(id)?.roundTripMs ?? Infinity;
-    const peers = prompt
+    const peers = responsive
       .filter((id) => id !== self && links.reachable(id) && !links.isCold(id))
       // A peer whose clock is too far behind would reject the ballot.
       .filter((id) => (links.clocks.measured(id)?.clockOffsetMs ?? 0) > -CLOCK_BOUND_MS)
       .filter((id) => roundTripMs(id) < PREPARE_SPREAD_AFTER_MS)
       .sort((a, b) => roundTripMs(a) - roundTripMs(b));
-    if (peers.length < size - 1) return homes;
+    if (peers.length < size - 1) return replicas;
     const nearMs = 2 * roundTripMs(peers[0]!) + NEAR_MARGIN_MS;
-    const preferred = peers.filter((id) => id !== homes[0] && roundTripMs(id) <= nearMs);
+    const preferred = peers.filter((id) => id !== replicas[0] && roundTripMs(id) <= nearMs);
     return [self, ...(preferred.length >= size - 1 ? preferred : peers).slice(0, size - 1)];
   }
 }

@@ -49,13 +49,13 @@ export class ReadBatch extends RequestBatch<ReadRow> {
   }
 
   protected override get attemptTimeoutMs(): number {
-    const distanceMs = quorumDistanceMs(this.context, this.rows[0]!.pending.homes, this.plan.required);
+    const distanceMs = quorumDistanceMs(this.context, this.rows[0]!.pending.replicas, this.plan.required);
     return distanceMs + READ_SPREAD_AFTER_MS * (this.asksAll ? SECOND_BATCH_TIMEOUT_FACTOR : 1);
   }
 
   protected override slow(row: ReadRow): void {
     const { pending } = row;
-    if (this.asksAll || !this.context.ring.isAt(pending.key, pending.homes)) return this.fallBack(row);
+    if (this.asksAll || !this.context.ring.isAt(pending.key, pending.replicas)) return this.fallBack(row);
     if (this.#second?.isOpen !== true) this.#second = new ReadBatch(this.context, this.plan, true);
     this.leave(row);
     if (!this.#second.take(pending)) this.runIndividually(row);
@@ -77,7 +77,7 @@ export class ReadBatch extends RequestBatch<ReadRow> {
     const { links, random, ring, self } = this.context;
     const replicaSets = new Set<readonly string[]>();
     for (const row of this.rows) {
-      replicaSets.add(row.pending.homes);
+      replicaSets.add(row.pending.replicas);
       row.holding = bitOf(row, self.node);
       row.lost = othersOf(row);
     }
@@ -108,18 +108,18 @@ export class ReadBatch extends RequestBatch<ReadRow> {
 
   /** Returns the peer that can serve the most reads that still need another replica, together with those reads. */
   #mostUseful(peers: readonly string[]): [peer: string, rows: ReadRow[]] {
-    const needy = this.rows.filter((row) => this.#mayAsk(row));
-    let most: [string, ReadRow[]] = ['', []];
+    const unsatisfied = this.rows.filter((row) => this.#mayAsk(row));
+    let max: [string, ReadRow[]] = ['', []];
     for (const peer of peers) {
-      if (most[1].length === needy.length) break;
-      const rows = needy.filter((row) => bitOf(row, peer) !== 0);
-      if (rows.length > most[1].length) most = [peer, rows];
+      if (max[1].length === unsatisfied.length) break;
+      const rows = unsatisfied.filter((row) => bitOf(row, peer) !== 0);
+      if (rows.length > max[1].length) max = [peer, rows];
     }
-    return most;
+    return max;
   }
 
   #mayAsk({ pending, lost }: ReadRow): boolean {
-    return this.asksAll || pending.homes.length - countBits(lost) < this.plan.required;
+    return this.asksAll || pending.replicas.length - countBits(lost) < this.plan.required;
   }
 
   protected reply(row: ReadRow): ValueReply {
@@ -142,5 +142,5 @@ export class ReadBatch extends RequestBatch<ReadRow> {
 
 /** Returns the bitmask of replicas that have not confirmed having the same record as this node. */
 function othersOf({ pending, holding }: ReadRow): number {
-  return (1 << pending.homes.length) - 1 - holding;
+  return (1 << pending.replicas.length) - 1 - holding;
 }

@@ -43,7 +43,7 @@ export class ReadCall implements ReplySink, Ticking {
     this.#context = context;
     this.#pending = pending;
     this.#plan = plan;
-    this.#read = new QuorumRead({ replicas: pending.homes, required: plan.required, consistent: plan.consistent });
+    this.#read = new QuorumRead({ replicas: pending.replicas, required: plan.required, consistent: plan.consistent });
   }
 
   /** Starts the read by querying `atOnce` other replicas. The default is the minimum that the level needs. */
@@ -79,7 +79,8 @@ export class ReadCall implements ReplySink, Ticking {
   /** Queries up to `count` more replicas, preferring reachable ones. */
   #ask(count: number): void {
     const { links, clock, ring } = this.#context;
-    if (!ring.isAt(this.#pending.key, this.#pending.homes)) return this.#end(refusals.unavailable(this.#shortfall()));
+    if (!ring.isAt(this.#pending.key, this.#pending.replicas))
+      return this.#end(refusals.unavailable(this.#shortfall()));
     const usable = this.#read.unasked.filter((id) => links.canSend(id));
     const targets = nearestFirst(this.#context, usable)
       .sort((a, b) => Number(links.reachable(b)) - Number(links.reachable(a)))
@@ -91,7 +92,7 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   get #distanceMs(): number {
-    return quorumDistanceMs(this.#context, this.#pending.homes, this.#plan.required);
+    return quorumDistanceMs(this.#context, this.#pending.replicas, this.#plan.required);
   }
 
   /** Treats all replicas that could not be queried as unreachable. */
@@ -127,17 +128,17 @@ export class ReadCall implements ReplySink, Ticking {
 
   #repair(ballot: Ballot, state: State): void {
     this.#prepareAtMs = this.#context.clock.monotonicMs() + this.#distanceMs + READ_REPAIR_WAIT_MS;
-    const { key, homes } = this.#pending;
-    sendToReplicas(this.#context, homes, repairAccept(this.#context.clock, key, ballot, state), this, REPAIRING);
+    const { key, replicas } = this.#pending;
+    sendToReplicas(this.#context, replicas, repairAccept(this.#context.clock, key, ballot, state), this, REPAIRING);
   }
 
   #settle(): void {
     if (this.#round !== undefined) return;
     this.#prepareAtMs = Infinity;
-    const { key, homes, deadlineMs } = this.#pending;
-    const waitForAll = this.#plan.required > majority(homes.length);
+    const { key, replicas, deadlineMs } = this.#pending;
+    const waitForAll = this.#plan.required > majority(replicas.length);
     const operations = (): Operation[] => this.#expiring();
-    this.#round = new SlowPath(this.#context, { key, homes, operations, waitForAll, deadlineMs }, (proposer) => {
+    this.#round = new SlowPath(this.#context, { key, replicas, operations, waitForAll, deadlineMs }, (proposer) => {
       this.#onSettled(proposer);
     });
     this.#round.start();
@@ -197,7 +198,8 @@ export class ReadCall implements ReplySink, Ticking {
       this.#end(refusals.unavailable(this.#shortfall()));
       return;
     }
-    // A consistent read has already checked for expiry. A later look at the clock must not report it without a tombstone.
+    // A consistent read has already checked for expiry. A later look at the clock must not report it without a
+    // tombstone.
     const isChecked = this.#plan.consistent && this.#chosenExpired === undefined;
     const expired = !isChecked && this.#isExpired(state);
     const read = { state, expired, holding, answered, rounds };
@@ -213,8 +215,8 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   #shortfall(): refusals.Shortfall {
-    const { homes, level } = this.#pending;
-    const missing = replicasIn(homes, unreachableOf(this.#context, homes));
-    return { level, required: this.#plan.required, received: homes.length - missing.length, missing };
+    const { replicas, level } = this.#pending;
+    const missing = replicasIn(replicas, unreachableOf(this.#context, replicas));
+    return { level, required: this.#plan.required, received: replicas.length - missing.length, missing };
   }
 }

@@ -1,4 +1,6 @@
-/** Answers a waiting read from the acknowledgements of a write, without a round of its own (docs/protocol.md rule 9). */
+/**
+ * Answers a waiting read from the acknowledgements of a write, without a round of its own (docs/protocol.md rule 9).
+ */
 import { sameVersion } from '../../core/register/version.js';
 import type { GetRequest, MutateReply } from '../../core/request.js';
 import { valueReply } from '../../core/value-reply.js';
@@ -22,8 +24,8 @@ export function readFromWrite(
   if (level !== read.level || guarantee !== 'linearizable') return false;
   const state = replica.cachedNewest(read.key)?.state;
   if (state == null || !sameVersion(state.version, reply.version) || state.isExpired(links.now())) return false;
-  const answered = read.homes.reduce((mask, id, index) => (replicas.includes(id) ? mask + 2 ** index : mask), 0);
-  read.unreachable = unreachableOf(context, read.homes);
+  const answered = read.replicas.reduce((mask, id, index) => (replicas.includes(id) ? mask + 2 ** index : mask), 0);
+  read.unreachable = unreachableOf(context, read.replicas);
   const receipt = read.receipt(shapes, { guarantee, answered, durableCopies, rounds: 1 });
   const record = { accepted: reply.accepted, state, expired: false };
   read.answer(valueReply(read.request, record, receipt, serverMicros(clock, read.startedMs)));

@@ -29,7 +29,7 @@ interface Read {
 export function readReceipt(shapes: ReceiptShapes, pending: PendingRequest, plan: ReadPlan, read: Read): ReceiptShape {
   const { state, expired, holding, answered, rounds } = read;
   return pending.receipt(shapes, {
-    guarantee: expired ? 'eventual' : guaranteeOf(pending.homes.length, plan, read),
+    guarantee: expired ? 'eventual' : guaranteeOf(pending.replicas.length, plan, read),
     answered,
     durableCopies: countBits(holding),
     rounds,

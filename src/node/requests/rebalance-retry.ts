@@ -22,31 +22,29 @@ const WAITING_SHARE = 0.75;
  */
 export function awaitsVoteTransfer(
   context: CoordinatorContext,
-  { key, homes, level }: PendingRequest,
+  { key, replicas, level }: PendingRequest,
   { retryable }: ErrorDetails,
 ): boolean {
   const { ring, links, self } = context;
-  if (!retryable || !ring.isMoving || !ring.isAt(key, homes)) return false;
-  const needed = Math.max(majority(homes.length), requiredReplicas(level, homes.length));
+  if (!retryable || !ring.isMoving || !ring.isAt(key, replicas)) return false;
+  const needed = Math.max(majority(replicas.length), requiredReplicas(level, replicas.length));
   const arc = ring.arcOf(key);
   const there = ring.nodes.filter(
     (node) => isVoterOrLeaving(arc, node) && (node === self.node || links.reachable(node)),
   );
-  const voting = there.filter((node) => homes.includes(node));
-  return (
-    voting.length < needed && there.length >= needed && reachesMajority(context, ring.homeReplicas(MEMBERSHIP_KEY))
-  );
+  const voting = there.filter((node) => replicas.includes(node));
+  return voting.length < needed && there.length >= needed && reachesMajority(context, ring.replicasOf(MEMBERSHIP_KEY));
 }
 
 /** Calls `done` when the key's voters change or the request has waited as long as it may. */
 export function whenMoved(
   { ring, calls }: CoordinatorContext,
-  { key, homes, startedMs, request }: PendingRequest,
+  { key, replicas, startedMs, request }: PendingRequest,
   done: () => void,
 ): void {
   const waiting: Ticking = {
     tick: (nowMs) => {
-      if (ring.isAt(key, homes) && nowMs < startedMs + request.timeoutMs * WAITING_SHARE) return;
+      if (ring.isAt(key, replicas) && nowMs < startedMs + request.timeoutMs * WAITING_SHARE) return;
       calls.ends(waiting);
       done();
     },
@@ -57,11 +55,11 @@ export function whenMoved(
 /** Returns the request with its remaining timeout if the key has moved and a retry is possible, else undefined. */
 export function retryAfterMove(
   { ring, clock }: CoordinatorContext,
-  { request, homes, deadlineMs }: PendingRequest,
+  { request, replicas, deadlineMs }: PendingRequest,
   { retryable, definite }: ErrorDetails,
 ): PendingRequest['request'] | undefined {
   // A second attempt would get another id, and could apply the write twice (docs/protocol.md rule 25d).
   if (!definite && request.kind === 'mutate' && hasUnassignedId(request.operation)) return undefined;
   const timeoutMs = deadlineMs - clock.monotonicMs();
-  return retryable && timeoutMs > 0 && !ring.isAt(request.key, homes) ? { ...request, timeoutMs } : undefined;
+  return retryable && timeoutMs > 0 && !ring.isAt(request.key, replicas) ? { ...request, timeoutMs } : undefined;
 }

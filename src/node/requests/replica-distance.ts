@@ -10,8 +10,8 @@ export function nearestFirst(context: CoordinatorContext, peers: string[]): stri
 }
 
 /** Returns the round-trip time to the farthest of the `required` nearest replicas, counting this node. */
-export function quorumDistanceMs(context: CoordinatorContext, homes: readonly string[], required: number): number {
-  const reachable = homes.filter((id) => id !== context.self.node && context.links.reachable(id));
+export function quorumDistanceMs(context: CoordinatorContext, replicas: readonly string[], required: number): number {
+  const reachable = replicas.filter((id) => id !== context.self.node && context.links.reachable(id));
   const farthest = nearestFirst(context, reachable)[required - 2];
   return farthest === undefined ? 0 : distanceMs(context, farthest);
 }

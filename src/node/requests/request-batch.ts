@@ -149,10 +149,10 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     const { self } = this.context;
     const asked = new Map<string, R[]>();
     for (const row of all)
-      for (const home of row.pending.homes) {
-        if (home === self.node) continue;
-        const rows = asked.get(home);
-        if (rows === undefined) asked.set(home, [row]);
+      for (const replica of row.pending.replicas) {
+        if (replica === self.node) continue;
+        const rows = asked.get(replica);
+        if (rows === undefined) asked.set(replica, [row]);
         else rows.push(row);
       }
     return asked;
@@ -182,7 +182,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
 
   protected decideOn(row: R): void {
     if (countBits(row.holding) >= row.required) this.answer(row, this.reply(row));
-    else if (row.pending.homes.length - countBits(row.lost) < row.required) this.fallBack(row);
+    else if (row.pending.replicas.length - countBits(row.lost) < row.required) this.fallBack(row);
   }
 
   /** Handles a replica's rejection of one request in the batch. */
@@ -230,7 +230,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
 
   /** Records a replica's acknowledgement for the latency statistics. */
   protected sample(who: string): void {
-    if (this.timed?.write.homes.includes(who) === true) this.timed.onReply(0, who, ACCEPTED);
+    if (this.timed?.write.replicas.includes(who) === true) this.timed.onReply(0, who, ACCEPTED);
   }
 
   #endIfDone(): void {
@@ -242,16 +242,16 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
  * Returns the bit that represents the node in the request's replica bitmasks, or 0 if the node does not replicate the
  * key.
  */
-export function bitOf({ pending: { homes } }: Row, replica: string): number {
-  const place = homes.indexOf(replica);
-  return place < 0 ? 0 : 1 << place;
+export function bitOf({ pending: { replicas } }: Row, replica: string): number {
+  const index = replicas.indexOf(replica);
+  return index < 0 ? 0 : 1 << index;
 }
 
 /** Whether two requests in a batch would get identical receipts, so that they can share one object. */
 function isAlike(a: Row, b: Row): boolean {
   return (
     a.holding === b.holding &&
-    a.pending.homes === b.pending.homes &&
+    a.pending.replicas === b.pending.replicas &&
     a.pending.level === b.pending.level &&
     a.pending.unreachable === b.pending.unreachable &&
     a.pending.operation === b.pending.operation &&
@@ -273,7 +273,7 @@ export class RequestBatcher<R extends Row> {
   /** Adds a request to a batch. Returns false, without applying the request, if it must be executed individually. */
   take(pending: R['pending']): boolean {
     const bulk = sizeOf(pending.request) > LARGE_VALUE_BYTES;
-    const replicas = pending.homes.length;
+    const replicas = pending.replicas.length;
     // Loop, because closing a batch can trigger retries that open another one.
     while (this.#round?.isOpen === true) {
       if (this.#round.bulk === bulk && this.#replicas === replicas) return this.#round.take(pending);

@@ -15,7 +15,7 @@ import { WriteRouter } from './write-router.js';
 interface RequestRouterDeps {
   readonly context: CoordinatorContext;
   readonly coordinator: Coordinator;
-  readonly members: { readonly votes: boolean; readonly standing: MemberStatus };
+  readonly members: { readonly votes: boolean; readonly memberStatus: MemberStatus };
   /** Executes an internal request. */
   readonly execute: Kv['execute'];
   /** Called before this node coordinates a read. */
@@ -38,7 +38,7 @@ export class RequestRouter {
   }
 
   route(pending: PendingRequest): void {
-    if (!pending.homes.includes(this.deps.context.self.node)) this.#forward(pending);
+    if (!pending.replicas.includes(this.deps.context.self.node)) this.#forward(pending);
     else if (pending.request.kind === 'get') this.#get(pending as PendingRequest<GetRequest>);
     else this.#write(pending as PendingRequest<MutateRequest>);
   }
@@ -52,20 +52,20 @@ export class RequestRouter {
     const { request, source } = pending;
     const { members, coordinator } = this.deps;
     // This node can lose its vote while it waits for a forwarded write.
-    if (!members.votes) return pending.answer(refusals.notVoting(members.standing.reason));
+    if (!members.votes) return pending.answer(refusals.notVoting(members.memberStatus.reason));
     if (request.name === null || source.origin === 'self') coordinator.mutate(pending);
     else this.#idempotentWrites.run(pending, request.name);
   }
 
   /** Reservations are kept by the key's first reachable replica, which also coordinates the key's writes. */
   #get(pending: PendingRequest<GetRequest>): void {
-    const { request, homes, source } = pending;
+    const { request, replicas, source } = pending;
     const { context, coordinator, onRead } = this.deps;
     if (request.reservation === undefined) {
       onRead(pending);
       return coordinator.get(pending);
     }
-    const first = homes.find((id) => id === context.self.node || context.links.reachable(id));
+    const first = replicas.find((id) => id === context.self.node || context.links.reachable(id));
     if (first !== context.self.node && source.origin === 'client') return this.#forward(pending);
     this.reservations.admit(pending, (after) => {
       onRead(pending);

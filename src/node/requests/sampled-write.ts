@@ -5,7 +5,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 
 export interface WriteToTime {
-  readonly homes: readonly string[];
+  readonly replicas: readonly string[];
   /** Number of acknowledgements that the write needs. */
   readonly required: number;
   /** Monotonic time at which the request arrived. */
@@ -48,17 +48,17 @@ export class SampledWrite implements ReplySink {
   }
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
-    if (token === this.#token && !this.#answered.has(from)) this.#note(from, reply);
+    if (token === this.#token && !this.#answered.has(from)) this.#record(from, reply);
     this.#inner?.onReply(token, from, reply);
   }
 
-  #note(from: string, reply: PeerAnswer): void {
+  #record(from: string, reply: PeerAnswer): void {
     this.#answered.add(from);
     // A replica that has a later write counts as having acknowledged this one (docs/protocol.md rule 10).
     const holds =
       reply.kind === 'accepted' || (reply.kind === 'nack' && compareBallots(reply.accepted, this.#ballot!) > 0);
     if (holds && !this.isLate) this.#arrivals.set(from, this.clock.monotonicMs() - this.write.startedMs);
-    if (this.#answered.size === this.write.homes.length && this.#arrivals.size >= this.write.required)
+    if (this.#answered.size === this.write.replicas.length && this.#arrivals.size >= this.write.required)
       this.onDone(this);
   }
 }

@@ -16,7 +16,7 @@ import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { majority } from '../../core/level.js';
 import type { Operation } from '../../core/register/operation.js';
 import type { PeerMessage, PrepareMessage } from '../../core/register/peer-message.js';
-import { precedentOf, type Precedent, type ReplicaRecord } from '../../core/register/register.js';
+import { skewEvidenceOf, type SkewEvidence, type ReplicaRecord } from '../../core/register/register.js';
 import { Proposer } from '../../core/register/proposer.js';
 import type { ProposerOptions, Step } from '../../core/register/proposer-step.js';
 import { BackdatedTimes, expectsWrite } from '../../core/register/write-order.js';
@@ -27,11 +27,11 @@ import { MajorityPrepare } from './majority-prepare.js';
 import type { SampledWrite } from './sampled-write.js';
 import { isOrderedByTime, sendToReplicas, type Ticking, type CoordinatorContext } from './coordinator-context.js';
 
-type Proposed = 'mayHaveApplied' | 'waitForAll' | 'seed' | 'mustHear' | 'promises';
+type Proposed = 'mayHaveApplied' | 'waitForAll' | 'seed' | 'requiredReplica' | 'promises';
 
 interface SlowPathPlan extends Pick<ProposerOptions, Proposed> {
   readonly key: string;
-  readonly homes: readonly string[];
+  readonly replicas: readonly string[];
   /** When the consensus round times out, in milliseconds on the monotonic clock. */
   readonly deadlineMs: number;
   /** Returns the operations to propose. Called when the round reaches the head of the key's queue. */
@@ -67,7 +67,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     this.#context = context;
     this.#plan = plan;
     this.#onEnd = onEnd;
-    this.#quorum = plan.homes;
+    this.#quorum = plan.replicas;
   }
 
   start(): void {
@@ -77,7 +77,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 
   enter(): void {
     const { calls, links, replica, self } = this.#context;
-    const { key, homes: replicas, operations, mayHaveApplied, waitForAll, seed, mustHear, promises } = this.#plan;
+    const { key, replicas, operations, mayHaveApplied, waitForAll, seed, requiredReplica, promises } = this.#plan;
     this.#hasTurn = true;
     this.#operations = operations?.() ?? [];
     const proposer = new Proposer({
@@ -87,7 +87,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
       mayHaveApplied,
       waitForAll,
       seed,
-      mustHear,
+      requiredReplica,
       promises,
       windowSize: OP_WINDOW_SIZE,
       lifetime: OPERATION_LIFETIME_MS * 1_000,
@@ -134,15 +134,15 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
    * idempotency record again right after creating it.
    */
   get #needsMajorityOnly(): boolean {
-    const { key, homes, waitForAll } = this.#plan;
+    const { key, replicas, waitForAll } = this.#plan;
     if (this.#operations.length === 0 || waitForAll) return false;
-    return homes[0] === this.#context.self.node || isIdempotencyRecordKey(key);
+    return replicas[0] === this.#context.self.node || isIdempotencyRecordKey(key);
   }
 
   #shouldBackdate(record: ReplicaRecord): boolean {
-    const { key, homes, promises } = this.#plan;
+    const { key, replicas, promises } = this.#plan;
     // A round that prepares at every replica cannot miss a later write.
-    if (!isOrderedByTime(this.#context, key) || promises === homes.length) return false;
+    if (!isOrderedByTime(this.#context, key) || promises === replicas.length) return false;
     const now = this.#context.links.now();
     const lifetime = OPERATION_LIFETIME_MS * 1_000;
     return !expectsWrite(record, this.#operations, { now, windowSize: OP_WINDOW_SIZE, lifetime });
@@ -159,11 +159,11 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 
   #leaveQueue(): void {
     const { queue, uncommitted } = this.#context;
-    const { key, homes } = this.#plan;
+    const { key, replicas } = this.#plan;
     if (this.proposer.failure === undefined) {
       // This round has preempted the owner writes that still await a majority (docs/protocol.md rule 6f).
       uncommitted.retry(key);
-      queue.chosen(key, homes, this.proposer);
+      queue.chosen(key, replicas, this.proposer);
     }
     queue.leave(key);
   }
@@ -177,12 +177,12 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
       case 'accept': {
         const { ballot, state, above } = step;
         const base = isNone(step.base) ? undefined : step.base;
-        const message = { kind: 'accept', key, ballot, state, precedent: this.#precedent(above), base } as const;
+        const message = { kind: 'accept', key, ballot, state, skewEvidence: this.#skewEvidence(above), base } as const;
         return this.#ask(message, this.#timing(step));
       }
       case 'prepare':
         this.#context.counters.slowRounds += 1;
-        this.#askPromises({ kind: 'prepare', key, ballot: step.ballot, precedent: this.#precedent(step.above) });
+        this.#askPromises({ kind: 'prepare', key, ballot: step.ballot, skewEvidence: this.#skewEvidence(step.above) });
         return;
       case 'retry':
         this.#attemptEndsMs = Infinity;
@@ -195,31 +195,31 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     }
   }
 
-  #precedent(above: Ballot): Precedent | undefined {
-    return precedentOf(above, this.#context.clock.physicalMicros());
+  #skewEvidence(above: Ballot): SkewEvidence | undefined {
+    return skewEvidenceOf(above, this.#context.clock.physicalMicros());
   }
 
   #timing({ ballot }: { readonly ballot: Ballot }): ReplySink {
-    const { homes, startedMs, waitForAll } = this.#plan;
+    const { replicas, startedMs, waitForAll } = this.#plan;
     if (startedMs === undefined) return this;
-    const required = waitForAll ? homes.length : majority(homes.length);
-    this.#timed ??= this.#context.timed({ homes, required, startedMs }) ?? null;
+    const required = waitForAll ? replicas.length : majority(replicas.length);
+    this.#timed ??= this.#context.timed({ replicas, required, startedMs }) ?? null;
     return this.#timed?.around(this, this.proposer.attempt, ballot) ?? this;
   }
 
   #ask(message: PeerMessage, sink: ReplySink = this): void {
     this.#attemptEndsMs = this.#context.clock.monotonicMs() + this.#context.attemptTimeoutMs();
-    sendToReplicas(this.#context, this.#plan.homes, message, sink, this.proposer.attempt);
+    sendToReplicas(this.#context, this.#plan.replicas, message, sink, this.proposer.attempt);
   }
 
   #askPromises(message: PrepareMessage): void {
     const context = this.#context;
-    const { homes } = this.#plan;
+    const { replicas } = this.#plan;
     const quorum = this.#quorum;
-    if (quorum === homes) return this.#ask(message);
-    this.#quorum = homes;
+    if (quorum === replicas) return this.#ask(message);
+    this.#quorum = replicas;
     this.#attemptEndsMs = context.clock.monotonicMs() + context.attemptTimeoutMs();
-    this.#majorityPrepare = new MajorityPrepare(context, homes, quorum, message, this, this.proposer.attempt);
+    this.#majorityPrepare = new MajorityPrepare(context, replicas, quorum, message, this, this.proposer.attempt);
     this.#majorityPrepare.start();
   }
 
@@ -254,10 +254,10 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
  */
 export function catchUp(
   context: CoordinatorContext,
-  { key, homes, deadlineMs }: Pick<SlowPathPlan, 'key' | 'homes' | 'deadlineMs'>,
+  { key, replicas, deadlineMs }: Pick<SlowPathPlan, 'key' | 'replicas' | 'deadlineMs'>,
   done: (holding: number) => void,
 ): void {
-  new SlowPath(context, { key, homes, waitForAll: true, deadlineMs }, (proposer) => {
+  new SlowPath(context, { key, replicas, waitForAll: true, deadlineMs }, (proposer) => {
     done(proposer?.failure === undefined ? (proposer?.acknowledgedMask ?? 0) : 0);
   }).start();
 }

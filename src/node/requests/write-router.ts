@@ -1,4 +1,6 @@
-/** Sends the consensus writes of a key to one replica, so that coordinators do not compete (docs/protocol.md rule 25). */
+/**
+ * Sends the consensus writes of a key to one replica, so that coordinators do not compete (docs/protocol.md rule 25).
+ */
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
 import * as refusals from '../../core/refusals.js';
 import { hasPlaceholderId, hasUnassignedId } from '../../core/register/assigned-id.js';
@@ -52,13 +54,13 @@ export class WriteRouter implements ForwardingNode {
 
   #targetOf(pending: PendingWrite): string | undefined {
     const { context } = this;
-    const { homes, level, request, source, startedMs } = pending;
+    const { replicas, level, request, source, startedMs } = pending;
     const { node } = context.self;
-    if (homes[0] === node || source.origin !== 'client' || request.operation.form === 'latency') return undefined;
+    if (replicas[0] === node || source.origin !== 'client' || request.operation.form === 'latency') return undefined;
     // Without a quorum, this node refuses or degrades the write itself.
-    const reachable = homes.length - countBits(unreachableOf(context, homes));
-    if (reachable < Math.max(majority(homes.length), requiredReplicas(level, homes.length))) return undefined;
-    const target = homes.find((id) => id === node || this.#isUsable(id, startedMs))!;
+    const reachable = replicas.length - countBits(unreachableOf(context, replicas));
+    if (reachable < Math.max(majority(replicas.length), requiredReplicas(level, replicas.length))) return undefined;
+    const target = replicas.find((id) => id === node || this.#isUsable(id, startedMs))!;
     if (target === node || !context.links.supports(target, 'writeForwarding')) return undefined;
     const isWorthwhile = request.name !== null || this.#isQuick(target) || this.#isContended(request, target);
     return isWorthwhile ? target : undefined;

@@ -49,26 +49,26 @@ export class AgreedItems {
     };
   }
 
-  #receiptOf({ homes, holding, answered }: MergedRow, weak: boolean): ReceiptShape {
-    const built = this.#built.get(homes);
+  #receiptOf({ replicas, holding, answered }: MergedRow, weak: boolean): ReceiptShape {
+    const built = this.#built.get(replicas);
     if (built?.holding === holding && built.weak === weak) return built.receipt;
     const [level, consistent] = [this.#level, this.#isConsistent];
-    const required = requiredReplicas(level, homes.length);
-    const receipt = this.#context.shapes.of(homes, {
+    const required = requiredReplicas(level, replicas.length);
+    const receipt = this.#context.shapes.of(replicas, {
       operation: 'get',
       level,
       required,
-      unreachable: unreachableOf(this.#context, homes),
+      unreachable: unreachableOf(this.#context, replicas),
       guarantee:
         level === 'ONE'
           ? 'eventual'
-          : guaranteeOf(homes.length, { required, consistent, degraded: false }, { state: { weak }, holding }),
+          : guaranteeOf(replicas.length, { required, consistent, degraded: false }, { state: { weak }, holding }),
       answered: consistent ? holding : answered,
       durableCopies: countBits(holding),
-      rounds: answered === 2 ** homes.indexOf(this.#context.self.node) ? 0 : 1,
+      rounds: answered === 2 ** replicas.indexOf(this.#context.self.node) ? 0 : 1,
       afterLatencyWrite: consistent && weak,
     });
-    this.#built.set(homes, { holding, weak, receipt });
+    this.#built.set(replicas, { holding, weak, receipt });
     return receipt;
   }
 }

@@ -104,11 +104,11 @@ export class AgreedRecordsCall {
   }
 
   /** Accepts the local record if every replica holds it, except for a minority that is known to be down. */
-  #take({ row, status, homes, holding }: MergedRow): void {
+  #take({ row, status, replicas, holding }: MergedRow): void {
     const record = this.#local.get(row.key);
     if (record === undefined || status !== 'live' || !sameBallot(record.accepted, row.accepted)) return;
-    const answered = homes.filter((_, at) => (holding & (1 << at)) !== 0);
-    if (homes.every((node) => answered.includes(node) || this.#isDown(node)))
+    const answered = replicas.filter((_, at) => (holding & (1 << at)) !== 0);
+    if (replicas.every((node) => answered.includes(node) || this.#isDown(node)))
       this.#agreed.set(row.key, { record, answered });
   }
 

@@ -1,4 +1,6 @@
-/** Reads a key range from this node's durable records, for a local or remote coordinator (docs/protocol.md rule 22a). */
+/**
+ * Reads a key range from this node's durable records, for a local or remote coordinator (docs/protocol.md rule 22a).
+ */
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import { digestOf } from '../../core/scan/range-digest.js';
@@ -46,8 +48,8 @@ function rowsOf(
   const ahead = valuesFrom.slice(0, Math.max(0, valuesFrom.indexOf(self.node)));
   const sendsValues = valuesFrom.includes(self.node);
   const sends = (key: string): boolean => {
-    const homes = ring.homeReplicas(key);
-    return homes.includes(self.node) && !ahead.some((node) => homes.includes(node));
+    const replicas = ring.replicasOf(key);
+    return replicas.includes(self.node) && !ahead.some((node) => replicas.includes(node));
   };
   const rows: RangeRow[] = [];
   let bytes = 0;

@@ -46,7 +46,7 @@ export class PageCall {
   /** Whether an expired value needs a committed tombstone before the page omits it (rule 22c). */
   readonly #commitsExpiry: boolean;
   readonly #deadlineMs: number;
-  readonly #hurryMs: number;
+  readonly #softDeadlineMs: number;
   readonly #keys: string[] = [];
   readonly #items: ValueReply[] = [];
   readonly #missing = new Set<string>();
@@ -68,7 +68,7 @@ export class PageCall {
     this.#confirms = returns === 'values' || returns === 'keys';
     this.#commitsExpiry = returns !== 'records' && isConsensus(deps.policy(), level);
     this.#deadlineMs = startedMs + timeoutMs;
-    this.#hurryMs = startedMs + Math.min(PAGE_TIME_MS, timeoutMs / 2);
+    this.#softDeadlineMs = startedMs + Math.min(PAGE_TIME_MS, timeoutMs / 2);
     this.#reader = new RangeReader(deps, {
       level,
       asksAll: !this.#confirms,
@@ -121,12 +121,12 @@ export class PageCall {
     return status === 'deleted' || (status === 'expired' && !this.#commitsExpiry);
   }
 
-  #needsRead({ status, content, homes }: MergedRow, { choice }: RangeRead): boolean {
+  #needsRead({ status, content, replicas }: MergedRow, { choice }: RangeRead): boolean {
     if (status === 'expired') return this.#commitsExpiry;
     if (!this.#confirms) return false;
     if (status === 'differs' || (content === null && this.plan.request.returns === 'values')) return true;
     // A policy that prefers consistency refuses even a read at ONE without a majority. The read of the key does that.
-    return choice.withoutMajority.has(homes) && !servesWithoutMajority(this.deps.policy());
+    return choice.withoutMajority.has(replicas) && !servesWithoutMajority(this.deps.policy());
   }
 
   /** Reads the next few keys that the range read could not answer, then continues with the row at index `from`. */
@@ -166,7 +166,7 @@ export class PageCall {
   }
 
   get #isLate(): boolean {
-    return this.deps.context.clock.monotonicMs() >= this.#hurryMs;
+    return this.deps.context.clock.monotonicMs() >= this.#softDeadlineMs;
   }
 
   /** Returns what was read before the failure, if anything. The caller meets the failure again on the next page. */

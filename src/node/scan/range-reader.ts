@@ -109,7 +109,7 @@ export class RangeReader {
     if (now?.policy !== epochs.policy || now.config !== epochs.config) return again();
     const nodes = [...result.replies.keys()];
     const isComplete = plan.choice.asked.every((node) => result.replies.has(node));
-    const short = isComplete ? undefined : plan.choice.shortOf(nodes);
+    const short = isComplete ? undefined : plan.choice.findUncovered(nodes);
     if (!nodes.includes(self.node)) return done(refusals.timeout('this node did not read the range from its disk'));
     if (short !== undefined) {
       const mayRetry = result.wasDeclined && clock.monotonicMs() + EPOCH_RETRY_MS < plan.deadlineMs;
@@ -138,8 +138,8 @@ export class RangeReader {
     const { choice, range, skipped } = plan;
     const used = isComplete ? choice.asked : [...replies.keys()];
     const listings = used.map((node) => ({ node, rows: replies.get(node)!.rows, through: replies.get(node)!.through }));
-    const homesOf = (key: string): readonly string[] => ring.homeReplicas(key);
-    const { rows, through } = mergeListings(listings, { range, level: this.options.level, homesOf });
+    const replicasOf = (key: string): readonly string[] => ring.replicasOf(key);
+    const { rows, through } = mergeListings(listings, { range, level: this.options.level, replicasOf });
     const previous = this.#previous;
     this.#previous = undefined;
     if (isComplete && this.#skips) {
@@ -150,10 +150,10 @@ export class RangeReader {
     return { rows, through, choice, missing: [...choice.missing, ...silent] };
   }
 
-  #incomplete(homes: readonly string[], answered: readonly string[]): ErrorReply {
+  #incomplete(replicas: readonly string[], answered: readonly string[]): ErrorReply {
     const { level } = this.options;
-    const missing = homes.filter((node) => !answered.includes(node));
-    const required = requiredReplicas(level, homes.length);
-    return refusals.scanIncomplete(homes, { level, required, received: homes.length - missing.length, missing });
+    const missing = replicas.filter((node) => !answered.includes(node));
+    const required = requiredReplicas(level, replicas.length);
+    return refusals.scanIncomplete(replicas, { level, required, received: replicas.length - missing.length, missing });
   }
 }

@@ -119,7 +119,7 @@ export class RangeRound implements ReplySink, Ticking {
     const { self, clock } = this.deps.context;
     if (!this.#replies.has(self.node)) return;
     if (this.#waitingFor.size === 0) return this.#end();
-    if (this.plan.choice.shortOf([...this.#replies.keys()]) !== undefined) return;
+    if (this.plan.choice.findUncovered([...this.#replies.keys()]) !== undefined) return;
     if (this.plan.graceMs === 0) this.#end();
     else this.#giveUpAtMs = Math.min(this.#giveUpAtMs, clock.monotonicMs() + this.plan.graceMs);
   }

@@ -20,7 +20,7 @@ export interface ReplicaChoice {
   /** A replica set that has too few usable replicas for the level, if there is one. */
   readonly short: readonly string[] | undefined;
   /** Returns a replica set that has too few replicas among `nodes` for the level, or undefined if there is none. */
-  readonly shortOf: (nodes: readonly string[]) => readonly string[] | undefined;
+  readonly findUncovered: (nodes: readonly string[]) => readonly string[] | undefined;
 }
 
 export class ReplicaChooser {
@@ -45,24 +45,24 @@ export class ReplicaChooser {
 }
 
 function choiceOf(ring: Ring, usable: readonly string[], level: Level, asksAll: boolean): ReplicaChoice {
-  const sets = ring.callersHomes;
+  const sets = ring.userReplicaSets;
   const replicas = [...new Set(sets.flat())];
-  const shortOf: ReplicaChoice['shortOf'] = (nodes) =>
+  const findUncovered: ReplicaChoice['findUncovered'] = (nodes) =>
     uncovered(sets, new Set(replicas.filter((node) => !nodes.includes(node))), level);
-  const countIn = (homes: readonly string[], nodes: readonly string[]): number =>
-    homes.filter((node) => nodes.includes(node)).length;
+  const countIn = (replicas: readonly string[], nodes: readonly string[]): number =>
+    replicas.filter((node) => nodes.includes(node)).length;
   let asked = usable;
   for (const node of asksAll ? [] : usable.slice(1).reverse()) {
     const others = asked.filter((other) => other !== node);
-    if (shortOf(others) === undefined) asked = others;
+    if (findUncovered(others) === undefined) asked = others;
   }
   return {
     asked,
     spares: usable.filter((node) => !asked.includes(node)),
     missing: ring.nodes.filter((node) => !usable.includes(node)),
-    isMirrored: sets.every((homes) => countIn(homes, asked) === asked.length),
-    withoutMajority: new Set(sets.filter((homes) => countIn(homes, usable) < majority(homes.length))),
-    short: shortOf(usable),
-    shortOf,
+    isMirrored: sets.every((replicas) => countIn(replicas, asked) === asked.length),
+    withoutMajority: new Set(sets.filter((replicas) => countIn(replicas, usable) < majority(replicas.length))),
+    short: findUncovered(usable),
+    findUncovered,
   };
 }

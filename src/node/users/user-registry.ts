@@ -60,7 +60,7 @@ export interface UserRegistryDeps {
   /** The serialized user list saved before the last restart, if any. */
   readonly known: string | undefined;
   /** Saves the serialized user list for the next start. */
-  readonly keep: (stand: string) => void;
+  readonly keep: (snapshot: string) => void;
   /** Called when the user list changes. */
   readonly changed: () => void;
   readonly clock: Clock;
@@ -77,7 +77,7 @@ type ChangeCallback = (error: ErrorDetails | null, token?: string) => void;
 export class UserRegistry implements Access, UserService, UserListVersion {
   confirmedAtMs = 0;
   /** The user list and its epoch. Undefined until first loaded. */
-  #stand: UserSnapshot | undefined;
+  #snapshot: UserSnapshot | undefined;
   #version: Version = NO_VERSION;
   readonly #deps: UserRegistryDeps;
   #timer: Timer | undefined;
@@ -86,9 +86,9 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   #isUnconfirmed = false;
   #isStopped = false;
 
-  constructor(parts: UserRegistryDeps) {
-    this.#deps = parts;
-    this.#stand = parts.known === undefined ? undefined : parseUserSnapshot(parts.known);
+  constructor(deps: UserRegistryDeps) {
+    this.#deps = deps;
+    this.#snapshot = deps.known === undefined ? undefined : parseUserSnapshot(deps.known);
   }
 
   start(): void {
@@ -101,24 +101,24 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   }
 
   /** The current user list. Every change creates a new object, so callers can compare by identity. */
-  get stand(): UserSnapshot | undefined {
-    return this.#stand;
+  get snapshot(): UserSnapshot | undefined {
+    return this.#snapshot;
   }
 
   get users(): Users {
-    return this.#stand?.users ?? NO_USERS;
+    return this.#snapshot?.users ?? NO_USERS;
   }
 
   get isOpen(): boolean {
-    return this.#stand !== undefined && this.#stand.users === undefined && !this.#deps.isExposed;
+    return this.#snapshot !== undefined && this.#snapshot.users === undefined && !this.#deps.isExposed;
   }
 
   get isKnown(): boolean {
-    return this.#stand !== undefined;
+    return this.#snapshot !== undefined;
   }
 
   get epoch(): number {
-    return this.#stand?.epoch ?? 0;
+    return this.#snapshot?.epoch ?? 0;
   }
 
   heard(epoch: number): void {
@@ -166,8 +166,8 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   }
 
   get #pauseMs(): number {
-    if (this.#stand === undefined) return FIRST_LOAD_RETRY_MS;
-    return this.#stand.users === undefined ? OPEN_CONFIRM_MS : CONFIRM_MS;
+    if (this.#snapshot === undefined) return FIRST_LOAD_RETRY_MS;
+    return this.#snapshot.users === undefined ? OPEN_CONFIRM_MS : CONFIRM_MS;
   }
 
   /** Reloads the user list, unless a reload is in flight, and schedules the next reload. */
@@ -185,7 +185,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   #read(known: Version, done: (error: ErrorDetails | null) => void): void {
     const ask = { kind: 'get', key: USERS_KEY, level: 'QUORUM', allowStale: false, timeoutMs: TIMEOUT_MS } as const;
     const request: GetRequest = sameVersion(known, NO_VERSION) ? ask : { ...ask, known };
-    const before = this.#stand;
+    const before = this.#snapshot;
     this.#deps.own.execute(request, (reply) => {
       if (reply.kind === 'error') return done(reply.error);
       // A policy that favours availability lets a minority of replicas serve the read. Reject such a result, because it
@@ -193,7 +193,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
       if (reply.kind !== 'value' || reply.receipt.degraded) return done(refusals.undecided());
       this.confirmedAtMs = this.#nowMs;
       // Ignore the reply if the local user list changed during the read, because the local list may be newer.
-      if (before === this.#stand) this.#found(reply);
+      if (before === this.#snapshot) this.#found(reply);
       done(null);
     });
   }
@@ -201,18 +201,18 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   #found({ value, version, unchanged }: ValueReply): void {
     if (unchanged !== undefined) return;
     if (value === null) {
-      if (this.#stand === undefined) this.#use(INITIAL_USER_SNAPSHOT, version);
+      if (this.#snapshot === undefined) this.#use(INITIAL_USER_SNAPSHOT, version);
       return;
     }
-    const stand = parseUserSnapshot(new TextDecoder().decode(value));
-    if (stand === undefined) this.#deps.log.error({}, 'The stored user list cannot be parsed');
-    else if (!sameVersion(version, this.#version)) this.#use(stand, version);
+    const snapshot = parseUserSnapshot(new TextDecoder().decode(value));
+    if (snapshot === undefined) this.#deps.log.error({}, 'The stored user list cannot be parsed');
+    else if (!sameVersion(version, this.#version)) this.#use(snapshot, version);
   }
 
-  #use(stand: UserSnapshot, version: Version): void {
-    this.#stand = stand;
+  #use(snapshot: UserSnapshot, version: Version): void {
+    this.#snapshot = snapshot;
     this.#version = version;
-    this.#deps.keep(formatUserSnapshot(stand));
+    this.#deps.keep(formatUserSnapshot(snapshot));
     this.#deps.changed();
   }
 
@@ -222,15 +222,15 @@ export class UserRegistry implements Access, UserService, UserListVersion {
       if (error !== null) return done(error);
       const isNew = change.action === 'add' || change.action === 'rotate';
       const token = isNew ? `${change.name}:${this.#deps.tokens.make()}` : undefined;
-      const { epoch, users: before } = this.#stand ?? INITIAL_USER_SNAPSHOT;
+      const { epoch, users: before } = this.#snapshot ?? INITIAL_USER_SNAPSHOT;
       const users = applyUserChange(before, change, token === undefined ? '' : this.#deps.tokens.hash(token));
       if (typeof users === 'string') return done(refusals.noChange(users));
-      const stand = { epoch: epoch + 1, users };
-      this.#write(stand, (reply) => {
-        const isOvertaken = reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && triesLeft > 1;
-        if (isOvertaken) return this.#change(change, done, triesLeft - 1);
+      const snapshot = { epoch: epoch + 1, users };
+      this.#write(snapshot, (reply) => {
+        const lostRace = reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && triesLeft > 1;
+        if (lostRace) return this.#change(change, done, triesLeft - 1);
         // Use the written user list, unless a newer one was loaded during the write.
-        if (reply.kind === 'mutated' && stand.epoch > this.epoch) this.#use(stand, reply.version);
+        if (reply.kind === 'mutated' && snapshot.epoch > this.epoch) this.#use(snapshot, reply.version);
         // Reload even after an error, because the write may still have been committed.
         this.#reload();
         if (reply.kind === 'mutated') done(null, token);
@@ -239,9 +239,9 @@ export class UserRegistry implements Access, UserService, UserListVersion {
     });
   }
 
-  #write(stand: UserSnapshot, done: (reply: Reply) => void): void {
+  #write(snapshot: UserSnapshot, done: (reply: Reply) => void): void {
     const expect: Expectation = sameVersion(this.#version, NO_VERSION) ? 'absent' : this.#version;
-    const value = new TextEncoder().encode(formatUserSnapshot(stand));
+    const value = new TextEncoder().encode(formatUserSnapshot(snapshot));
     const put = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
     const operation = makeOperation(this.#deps.mint(USERS_KEY), 'consensus', put);
     const base = { kind: 'mutate', key: USERS_KEY, level: 'QUORUM', name: null, timeoutMs: TIMEOUT_MS } as const;
@@ -252,26 +252,26 @@ export class UserRegistry implements Access, UserService, UserListVersion {
 
 /** A client's credentials and cached permissions. The permissions are recomputed when the user list changes. */
 class CachedIdentity implements Identity {
-  readonly #keeper: UserRegistry;
+  readonly #registry: UserRegistry;
   readonly #token: string | undefined;
-  #stand: UserSnapshot | undefined;
+  #snapshot: UserSnapshot | undefined;
   #grants: Grants | undefined;
 
   constructor(
-    keeper: UserRegistry,
+    registry: UserRegistry,
     readonly name: string,
     token: string | undefined,
   ) {
-    this.#keeper = keeper;
+    this.#registry = registry;
     this.#token = token;
-    this.#stand = keeper.stand;
-    this.#grants = keeper.grantsOf(name, token);
+    this.#snapshot = registry.snapshot;
+    this.#grants = registry.grantsOf(name, token);
   }
 
   get grants(): Grants | undefined {
-    const { stand } = this.#keeper;
-    if (stand === this.#stand) return this.#grants;
-    this.#stand = stand;
-    return (this.#grants = this.#keeper.grantsOf(this.name, this.#token));
+    const { snapshot } = this.#registry;
+    if (snapshot === this.#snapshot) return this.#grants;
+    this.#snapshot = snapshot;
+    return (this.#grants = this.#registry.grantsOf(this.name, this.#token));
   }
 }

@@ -19,7 +19,7 @@ function node(id: string, { most = Infinity, lastsFor = Infinity } = {}) {
     records: (keys: readonly string[]): Promise<RecordReport> => {
       asked.push(keys.length);
       return unlessGone(() => {
-        if (keys.some((key) => !ring.homeReplicas(key).includes(id))) throw new Error('not one of its keys');
+        if (keys.some((key) => !ring.replicasOf(key).includes(id))) throw new Error('not one of its keys');
         const records = keys.slice(0, most).map((key) => Buffer.from(key.endsWith('7') ? '' : `record of ${key}`));
         return { records, clock: asked.length, missing: [] };
       });

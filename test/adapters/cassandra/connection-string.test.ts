@@ -4,12 +4,12 @@ import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-st
 import { connect, FulcrumError } from '../../../src/index.js';
 
 test('a Cassandra URL is parsed into hosts, keyspace, datacenter and credentials', async (t) => {
-  const place = await parseCassandraUrl(
+  const connection = await parseCassandraUrl(
     'cassandra://ada:s%40crt@10.0.0.1,db2:9142/shop?datacenter=eu&policy=PC/EC&tls=true',
   );
-  t.like(place, { keyspace: 'shop', datacenter: 'eu', policy: 'PC/EC', tls: { rejectUnauthorized: true } });
-  t.deepEqual(place.hosts, ['10.0.0.1:9042', 'db2:9142']);
-  t.deepEqual(place.login, { username: 'ada', password: 's@crt' });
+  t.like(connection, { keyspace: 'shop', datacenter: 'eu', policy: 'PC/EC', tls: { rejectUnauthorized: true } });
+  t.deepEqual(connection.hosts, ['10.0.0.1:9042', 'db2:9142']);
+  t.deepEqual(connection.login, { username: 'ada', password: 's@crt' });
   t.like(await parseCassandraUrl('cassandra://db/shop'), { datacenter: undefined, policy: 'PA/EL', tls: undefined });
 });
 

@@ -96,8 +96,8 @@ export class FakeIndex {
 
   client(): IndexClient {
     const { clock, oldBuckets: buckets } = this;
-    const parts = { cql: this.#session(Infinity), clock, time: { now: () => clock.physicalMicros() }, buckets };
-    return new IndexClient(this, new KeyIndex({ ...parts, warn: (message) => this.warnings.push(message) }));
+    const deps = { cql: this.#session(Infinity), clock, time: { now: () => clock.physicalMicros() }, buckets };
+    return new IndexClient(this, new KeyIndex({ ...deps, warn: (message) => this.warnings.push(message) }));
   }
 
   /** Returns a maintenance process that crashes at its statement number `life`. */
@@ -106,7 +106,7 @@ export class FakeIndex {
     return new MaintenanceSession(this.#session(life), {
       random: { unit: () => this.random.unit(), hex64 },
       sleep: (ms) => this.sleep(ms),
-      tell: () => undefined,
+      onProgress: () => undefined,
       partitionKeysMax,
     });
   }

@@ -180,8 +180,8 @@ test.serial('an interrupted migration continues from its last checkpoint', async
   const keys = numbered(11_000);
   for (const key of keys) servers.values.set(key, true);
   const session = servers.maintainer(50_000);
-  Object.assign(session.parts, {
-    tell: ({ phase, done }: { phase: string; done: number }) => {
+  Object.assign(session.deps, {
+    onProgress: ({ phase, done }: { phase: string; done: number }) => {
       if (phase === 'indexing values' && done >= 98) throw new Crash();
     },
   });

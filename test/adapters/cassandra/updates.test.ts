@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
 import { COMPARE_AND_SET } from '../../../src/adapters/cassandra/schema.js';
-import { fails, opening, world } from '../../client/client-fixture.js';
+import { fails, opening, createFixture } from '../../client/client-fixture.js';
 import { Caller, FakeCassandra } from './fake-cassandra.js';
 
 const LOST = { code: 0x1100, received: 1, blockFor: 2, writeType: 'CAS' };
@@ -12,7 +12,7 @@ test('an update with an opId applies once through the Cassandra engine, although
   let writes = 0;
   servers.fault = (statement) =>
     statement === COMPARE_AND_SET && ++writes % 3 === 0 ? { error: LOST, isDone: writes % 2 === 0 } : undefined;
-  const { cluster, clock } = world();
+  const { cluster, clock } = createFixture();
   cluster.script = (_, request) => {
     const { pipe, sent } = cluster.received.findLast((one) => one.request === request)!;
     void keyspace.answer(request).then((reply) => pipe.answer(sent, reply));

@@ -24,8 +24,8 @@ test('records and WAL entries of a wire version 8 node re-encode to identical by
 
   const store = await openLevelStore({ folder });
   const checkpoint = await new Promise<Checkpoint>((resolve, reject) => {
-    store.notes('log', '', '', 1, (error, [note]) =>
-      error === null ? resolve(checkpointFrom(note!.bytes)) : reject(error),
+    store.metadata('log', '', '', 1, (error, [entry]) =>
+      error === null ? resolve(checkpointFrom(entry!.bytes)) : reject(error),
     );
   });
   await store.close();

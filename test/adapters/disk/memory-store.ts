@@ -23,14 +23,14 @@ import { closedFailure } from '../../../src/core/errors.js';
 /** The data of a MemoryStore. Like a folder, it outlives the store. */
 export class MemoryDisk {
   readonly records = new Map<string, Uint8Array>();
-  readonly notes = new Map<MetadataSpace, Map<string, Uint8Array>>();
+  readonly metadata = new Map<MetadataSpace, Map<string, Uint8Array>>();
 }
 
 export class MemoryStore implements LoggedStore {
   /** The number of writes made to the store so far. */
   position = 0;
   readonly #records: Map<string, Uint8Array>;
-  readonly #notes: Map<MetadataSpace, Map<string, Uint8Array>>;
+  readonly #metadata: Map<MetadataSpace, Map<string, Uint8Array>>;
   /** Cached keys in byte order. Reset when a key is added or removed. */
   #ordered: readonly string[] | undefined;
   #closed = false;
@@ -38,7 +38,7 @@ export class MemoryStore implements LoggedStore {
   /** Pass an earlier store's `disk` to simulate reopening it. */
   constructor(disk = new MemoryDisk()) {
     this.#records = disk.records;
-    this.#notes = disk.notes;
+    this.#metadata = disk.metadata;
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
@@ -51,11 +51,14 @@ export class MemoryStore implements LoggedStore {
     );
   }
 
-  write({ records, notes }: StoreBatch, done: (error: Error | null) => void): void {
+  write({ records, metadata }: StoreBatch, done: (error: Error | null) => void): void {
     const packed = attempt(() =>
       records.map(({ key, record }) => [key, record === null ? null : new Uint8Array(encodeRecord(record))] as const),
     );
-    const copies = notes.map((note) => ({ ...note, bytes: note.bytes === null ? null : new Uint8Array(note.bytes) }));
+    const copies = metadata.map((entry) => ({
+      ...entry,
+      bytes: entry.bytes === null ? null : new Uint8Array(entry.bytes),
+    }));
     this.#later(done, undefined, () => {
       if (packed instanceof Error) throw packed;
       this.position += 1;
@@ -78,7 +81,7 @@ export class MemoryStore implements LoggedStore {
     });
   }
 
-  notes(
+  metadata(
     space: MetadataSpace,
     prefix: string,
     after: string,
@@ -86,7 +89,7 @@ export class MemoryStore implements LoggedStore {
     done: Done<readonly MetadataEntry[]>,
   ): void {
     this.#later(done, [], () =>
-      Array.from(this.#notes.get(space) ?? [], ([name, bytes]): MetadataEntry => ({
+      Array.from(this.#metadata.get(space) ?? [], ([name, bytes]): MetadataEntry => ({
         name,
         bytes: new Uint8Array(bytes),
       }))
@@ -137,10 +140,10 @@ export class MemoryStore implements LoggedStore {
   }
 
   #keep(space: MetadataSpace, name: string, bytes: Uint8Array | null): void {
-    const notes = this.#notes.get(space) ?? new Map<string, Uint8Array>();
-    this.#notes.set(space, notes);
-    if (bytes === null) notes.delete(name);
-    else notes.set(name, bytes);
+    const metadata = this.#metadata.get(space) ?? new Map<string, Uint8Array>();
+    this.#metadata.set(space, metadata);
+    if (bytes === null) metadata.delete(name);
+    else metadata.set(name, bytes);
   }
 
   #later<T>(done: Done<T>, nothing: T, work: () => T): void {

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
-import { noteCodec } from '../../../src/adapters/disk/metadata-codec.js';
+import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
 import { versionOf, NO_VERSION } from '../../../src/core/register/version.js';
 import type { ConflictSide } from '../../../src/core/repair/conflict-ledger.js';
 import { ballotAt, stateOf } from '../../conformance/records.js';
@@ -15,7 +15,7 @@ const side = (time: number, value: Uint8Array | null): ConflictSide => ({
 
 test('a hint round-trips through the codec', (t) => {
   const hint = { target: 'n3', key: 'k', ballot: ballotAt(2, 4), state: stateOf(), storedAtMs: 1_760_000_000_000 };
-  const read = noteCodec.unpackHint(noteCodec.packHint(hint));
+  const read = metadataCodec.unpackHint(metadataCodec.packHint(hint));
   t.like(read, { ...hint, state: { value: hint.state.value, windowFloor: hint.state.windowFloor } });
 });
 
@@ -28,14 +28,14 @@ test('a conflict entry round-trips through the codec', (t) => {
     heldBy: ['n1', 'n2'],
     seenAt: 1_760_000_000_000_000,
   };
-  const read = noteCodec.unpackConflict(noteCodec.packConflict(conflict));
+  const read = metadataCodec.unpackConflict(metadataCodec.packConflict(conflict));
   t.like(read, { ...conflict, discarded: { ...conflict.discarded, value: read.discarded.value } });
   t.deepEqual(Buffer.from(read.discarded.value!), Buffer.from([1, 2]));
 });
 
 test('decoding a truncated entry or the wrong kind throws a CodecError', (t) => {
-  const hint = noteCodec.packHint({ target: 'n3', key: 'k', ballot: ballotAt(2), state: stateOf(), storedAtMs: 5 });
-  t.throws(() => noteCodec.unpackConflict(hint), { instanceOf: CodecError });
+  const hint = metadataCodec.packHint({ target: 'n3', key: 'k', ballot: ballotAt(2), state: stateOf(), storedAtMs: 5 });
+  t.throws(() => metadataCodec.unpackConflict(hint), { instanceOf: CodecError });
   for (let length = 0; length < hint.length; length += 1)
-    t.throws(() => noteCodec.unpackHint(hint.subarray(0, length)), { instanceOf: CodecError });
+    t.throws(() => metadataCodec.unpackHint(hint.subarray(0, length)), { instanceOf: CodecError });
 });

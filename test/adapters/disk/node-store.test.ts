@@ -6,7 +6,7 @@ import { openLevelStore } from '../../../src/adapters/disk/level-store.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { FrameReplay, StoreBatch, StoreChange } from '../../../src/ports/store.js';
 import { ballotAt, recordOf, textOf, textRecord } from '../../conformance/records.js';
-import { expiring, list, notes, read, write } from '../../conformance/store-calls.js';
+import { expiring, list, metadata, read, write } from '../../conformance/store-calls.js';
 import { openedNodeStore } from './opened-node-store.js';
 
 async function newFolder(t: ExecutionContext): Promise<string> {
@@ -34,7 +34,7 @@ test('acknowledged writes survive a power failure, and a clean shutdown leaves n
   t.is(again.position, 4);
   t.deepEqual((await read(again, ['k', 'gone'])).map(textOf), ['two', undefined]);
   t.deepEqual(
-    (await notes(again)).map(({ name }) => name),
+    (await metadata(again)).map(({ name }) => name),
     ['n'],
   );
   t.deepEqual((await list(again)).keys, ['k']);
@@ -143,7 +143,7 @@ const FRAMES: FrameReplay = {
 
 function framed(time: number, ...keys: readonly string[]): StoreBatch {
   const changes = keys.map((key) => ({ key, record: recordOf({}, time) }));
-  return { frames: [{ bytes: Buffer.from([time, ...keys].join(' ')), changes }], records: [], notes: [] };
+  return { frames: [{ bytes: Buffer.from([time, ...keys].join(' ')), changes }], records: [], metadata: [] };
 }
 
 test('writes logged as replication batches are readable immediately and replay in order after the last checkpoint', async (t) => {

@@ -57,11 +57,11 @@ test('a client that floods the node does not starve another client', async (t) =
 test("one connection's unread replies cannot use the whole memory budget", (t) => {
   const unread = new UnreadReplies();
   let replies = 0;
-  for (; unread.hasRoomFor('greedy'); replies += 1) unread.count('greedy', 1024 * 1024);
+  for (; unread.hasCapacityFor('greedy'); replies += 1) unread.count('greedy', 1024 * 1024);
   t.true(replies * 1024 * 1024 < UNREAD_BYTES_MAX * 0.81);
-  t.true(unread.hasRoomFor('modest'));
+  t.true(unread.hasCapacityFor('modest'));
   unread.count('greedy', -replies * 1024 * 1024);
-  t.true(unread.hasRoomFor('greedy'));
+  t.true(unread.hasCapacityFor('greedy'));
 });
 
 test('completed unary calls release their share of the unread reply budget', async (t) => {

@@ -58,7 +58,7 @@ export class LinkNode implements LinkReceiver {
   /** Whether the node claims that its earlier requests are still unanswered. */
   isAwaitingReplies = false;
   members = MEMBERS;
-  edition: SoftwareVersion = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
+  software: SoftwareVersion = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
   secret = SECRET;
   /** The node's certificate. Undefined for plaintext. */
   tls: Tls | undefined;
@@ -79,7 +79,7 @@ export class LinkNode implements LinkReceiver {
     this.links = new GrpcLinks({
       cluster,
       process: this.process,
-      edition: this.edition,
+      software: this.software,
       epochs: () => EPOCHS,
       members: () => this.members,
       dial: () => ({}),
@@ -99,7 +99,7 @@ export class LinkNode implements LinkReceiver {
   }
 
   dial(peers: Record<string, string>): void {
-    this.links.know(reachedAt(peers));
+    this.links.setPeers(reachedAt(peers));
   }
 
   async stop(): Promise<void> {

@@ -100,11 +100,11 @@ test('a peer that moves is dialled at its new address', async (t) => {
   await a.start({ b: NOWHERE });
   await until(() => a.logged.lines.some((line) => line.includes('reconnecting')), 'the first address has failed');
   t.deepEqual(a.ups, []);
-  a.links.know(reachedAt({ b: b.server.address }));
+  a.links.setPeers(reachedAt({ b: b.server.address }));
   await until(() => a.ups.length === 1, 'the link is up');
-  a.links.know(reachedAt({ b: b.server.address }));
+  a.links.setPeers(reachedAt({ b: b.server.address }));
   t.deepEqual(a.downs, []);
-  a.links.know(reachedAt({ b: NOWHERE }));
+  a.links.setPeers(reachedAt({ b: NOWHERE }));
   t.is(a.downs.length, 1);
   await a.stop();
   await b.stop();
@@ -165,7 +165,7 @@ test('a peer that sends a malformed frame is disconnected without affecting othe
       link: 99,
       bulk: false,
       log: LOG,
-      edition: UNKNOWN_SOFTWARE_VERSION,
+      software: UNKNOWN_SOFTWARE_VERSION,
     });
     const raw = new RawClient(b.server.address);
     for (const frames of [
@@ -213,7 +213,7 @@ test('a node stops reading from a peer that does not read its replies', async (t
       link: 1,
       bulk: false,
       log: LOG,
-      edition: UNKNOWN_SOFTWARE_VERSION,
+      software: UNKNOWN_SOFTWARE_VERSION,
     }),
   );
   const sent = 200;

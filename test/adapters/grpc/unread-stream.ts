@@ -70,10 +70,10 @@ export class UnreadStream {
   #parse(received: (message: Buffer) => void): void {
     const bytes = Buffer.concat(this.#chunks);
     const end = PREFIX_BYTES + bytes.readUInt32BE(1);
-    const isWhole = bytes.length >= end;
-    if (isWhole) received(bytes.subarray(PREFIX_BYTES, end));
-    this.#chunks = [isWhole ? bytes.subarray(end) : bytes];
+    const isComplete = bytes.length >= end;
+    if (isComplete) received(bytes.subarray(PREFIX_BYTES, end));
+    this.#chunks = [isComplete ? bytes.subarray(end) : bytes];
     this.#unparsedBytes = this.#chunks[0]!.length;
-    this.#neededBytes = isWhole ? PREFIX_BYTES : end;
+    this.#neededBytes = isComplete ? PREFIX_BYTES : end;
   }
 }

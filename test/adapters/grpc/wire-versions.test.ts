@@ -16,7 +16,7 @@ const [OLD, NEW] = [WIRE_VERSION_MIN, WIRE_VERSION_MAX];
 async function linked(...wireVersions: readonly [number, number]): Promise<readonly [LinkNode, LinkNode]> {
   const [a, b] = [node('a'), node('b')];
   for (const [index, one] of [a, b].entries())
-    one.edition = { release: `1.0.${index}`, wireVersion: wireVersions[index]! };
+    one.software = { release: `1.0.${index}`, wireVersion: wireVersions[index]! };
   await b.start({});
   await a.start({ b: b.server.address });
   b.dial({ a: a.server.address });
@@ -33,14 +33,14 @@ test('two nodes negotiate their highest common wire version', async (t) => {
   ] as const) {
     const [a, b] = await linked(one, other);
     const releases = common === NEW ? ['1.0.0', '1.0.1'] : ['', ''];
-    t.deepEqual(a.links.editions, {
+    t.deepEqual(a.links.versions, {
       release: '1.0.0',
       wireVersion: one,
       commonWireVersion: common,
       peerReleases: { b: releases[1] },
     });
-    t.is(b.links.editions.commonWireVersion, common);
-    t.is(b.links.editions.peerReleases['a'], releases[0]);
+    t.is(b.links.versions.commonWireVersion, common);
+    t.is(b.links.versions.peerReleases['a'], releases[0]);
     await Promise.all([a.stop(), b.stop()]);
   }
 });
@@ -48,12 +48,12 @@ test('two nodes negotiate their highest common wire version', async (t) => {
 test('a peer counts as the minimum wire version until it responds, and keeps its version while down', async (t) => {
   const a = node('a');
   await a.start({ b: '127.0.0.1:1' });
-  t.is(a.links.editions.commonWireVersion, OLD);
+  t.is(a.links.versions.commonWireVersion, OLD);
   await a.stop();
   const [c, d] = await linked(NEW, NEW);
   await d.stop();
   await until(() => c.downs.length === 1, 'the link is down');
-  t.like(c.links.editions, { commonWireVersion: NEW, peerReleases: { b: '1.0.1' } });
+  t.like(c.links.versions, { commonWireVersion: NEW, peerReleases: { b: '1.0.1' } });
   await c.stop();
 });
 

@@ -125,7 +125,7 @@ const errors: fc.Arbitrary<ErrorDetails> = fc.record({
 });
 
 /** Covers a version derived from the accepted ballot (the usual case), an unrelated version, and no version. */
-const standings: fc.Arbitrary<{ version: Version; accepted: Ballot }> = fc.oneof(
+const seenStates: fc.Arbitrary<{ version: Version; accepted: Ballot }> = fc.oneof(
   ballots.map((accepted) => ({ accepted, version: versionOf(accepted, 0) })),
   fc.record({ accepted: ballotsOrNone, version: versions }),
   fc.record({ accepted: ballotsOrNone, version: fc.constant(NO_VERSION) }),
@@ -136,12 +136,12 @@ const pageItems = fc
     kind: fc.constant('value' as const),
     value: fc.uint8Array({ maxLength: 20 }),
     encoding: encodings,
-    standing: standings,
+    seenState: seenStates,
     expiresAt: fc.option(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }), { nil: undefined }),
     receipt: receipts,
     serverMicros: uint32,
   })
-  .map(({ standing, ...item }) => ({ ...item, ...standing }));
+  .map(({ seenState, ...item }) => ({ ...item, ...seenState }));
 
 const pages: fc.Arbitrary<PageReply> = fc
   .tuple(
@@ -165,19 +165,19 @@ export const replies: fc.Arbitrary<Reply> = fc.oneof(
       kind: fc.constant('value' as const),
       value: fc.option(values),
       encoding: encodings,
-      standing: standings,
+      seenState: seenStates,
       unchanged: fc.option(fc.constantFrom('found' as const, 'absent' as const), { nil: undefined }),
       behind: fc.constantFrom(undefined, true as const),
       expiresAt: fc.option(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }), { nil: undefined }),
       receipt: receipts,
       serverMicros: uint32,
     })
-    .map(({ standing, ...reply }) => {
+    .map(({ seenState, ...reply }) => {
       const value = reply.unchanged === undefined ? reply.value : null;
       const expiresAt = value === null && reply.unchanged !== 'found' ? undefined : reply.expiresAt;
       return {
         ...reply,
-        ...standing,
+        ...seenState,
         value,
         expiresAt,
         encoding: value === null ? ('bytes' as const) : reply.encoding,
@@ -186,12 +186,12 @@ export const replies: fc.Arbitrary<Reply> = fc.oneof(
   fc
     .record({
       kind: fc.constant('mutated' as const),
-      standing: standings,
+      seenState: seenStates,
       existed: fc.option(fc.boolean()),
       receipt: receipts,
       serverMicros: uint32,
     })
-    .map(({ standing, ...reply }) => ({ ...reply, ...standing })),
+    .map(({ seenState, ...reply }) => ({ ...reply, ...seenState })),
   fc.record({
     kind: fc.constant('keys' as const),
     keys: fc.array(keys, { maxLength: 5 }),
@@ -232,32 +232,37 @@ const head = {
   bulk: fc.boolean(),
   epochs: fc.record({ policy: uint32, config: uint32 }),
 };
-const precedent = fc.option(fc.record({ above: ballots, clock: uint32 }), { nil: undefined, freq: 3 });
-const prepare = fc.record({ kind: fc.constant('prepare' as const), key: keys, ballot: ballots, precedent });
+const skewEvidence = fc.option(fc.record({ above: ballots, clock: uint32 }), { nil: undefined, freq: 3 });
+const prepare = fc.record({ kind: fc.constant('prepare' as const), key: keys, ballot: ballots, skewEvidence });
 const accept = fc.record({
   kind: fc.constant('accept' as const),
   key: keys,
   ballot: ballots,
   state: states,
-  precedent,
+  skewEvidence,
   base: fc.option(ballotsOrNone, { nil: undefined, freq: 3 }),
 });
 const read = fc.record({ kind: fc.constant('read' as const), key: keys, known: ballotsOrNone });
 const write = fc.record({ kind: fc.constant('write' as const), key: keys, operation: operations, base: ballotsOrNone });
 
-const follow = fc.record({ kind: fc.constant('follow' as const), key: keys, parent: ballots, operation: operations });
+const ownerWrite = fc.record({
+  kind: fc.constant('ownerWrite' as const),
+  key: keys,
+  parent: ballots,
+  operation: operations,
+});
 const context = fc.record({
   now: fc.nat({ max: Number.MAX_SAFE_INTEGER }),
   windowSize: fc.integer({ min: 1, max: 127 }),
   lifetime: fc.nat({ max: Number.MAX_SAFE_INTEGER }),
 });
-const follows = fc
-  .record({ context, messages: fc.array(follow, { maxLength: 20 }) })
+const ownerWrites = fc
+  .record({ context, messages: fc.array(ownerWrite, { maxLength: 20 }) })
   .map((some) => ({ ...some, packed: replicationCodec.pack(some) }));
 
 export const requestFrames: fc.Arbitrary<RequestFrame | Heartbeat> = fc.oneof(
   fc
-    .tuple(fc.record({ kind: fc.constant('follow' as const), ...head }), follows)
+    .tuple(fc.record({ kind: fc.constant('ownerWrite' as const), ...head }), ownerWrites)
     .map(([one, some]) => ({ ...one, ...some })),
   fc.record({ kind: fc.constant('compare' as const), ...head, messages: fc.array(read, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('write' as const), ...head, messages: fc.array(write, { maxLength: 20 }) }),

@@ -30,7 +30,7 @@ function acceptOf(key: string, rest: Partial<AcceptMessage> = {}): AcceptMessage
     key,
     ballot: BALLOT,
     state: stateOf(new Uint8Array(9)),
-    precedent: undefined,
+    skewEvidence: undefined,
     base: undefined,
     ...rest,
   };
@@ -48,7 +48,7 @@ const promises = (...replies: PeerReply[]): ReplyFrame => ({
 const PREPARES: RequestFrame = {
   kind: 'prepare',
   ...HEAD,
-  messages: ['a', 'ü'].map((key) => ({ kind: 'prepare', key, ballot: BALLOT, precedent: undefined })),
+  messages: ['a', 'ü'].map((key) => ({ kind: 'prepare', key, ballot: BALLOT, skewEvidence: undefined })),
 };
 const ACCEPTS = accepts(acceptOf('a'), acceptOf('b', { base: BALLOT }));
 
@@ -57,7 +57,7 @@ test('requests are decoded as they were encoded for wire version 10', (t) => {
     PREPARES,
     ACCEPTS,
     accepts(acceptOf('a'), acceptOf('b', { base: NO_BALLOT })),
-    accepts(acceptOf('a'), acceptOf('b', { precedent: { above: BALLOT, clock: 1 } })),
+    accepts(acceptOf('a'), acceptOf('b', { skewEvidence: { above: BALLOT, clock: 1 } })),
     accepts(...['a', 'b', 'c'].map((key, i) => acceptOf(key, { state: stateOf(new Uint8Array(200_000).fill(i + 1)) }))),
   ].map((frame): [RequestFrame] => [frame]);
   fc.assert(

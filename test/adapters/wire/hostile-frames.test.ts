@@ -13,7 +13,7 @@ import { makeOperation } from '../../../src/core/register/operation.js';
 import { ReceiptShapes } from '../../../src/core/receipt.js';
 import type { PageReply, ValueReply } from '../../../src/core/request.js';
 import { versionOf } from '../../../src/core/register/version.js';
-import type { PackedFollows } from '../../../src/ports/codecs.js';
+import type { PackedOwnerWrites } from '../../../src/ports/codecs.js';
 import type { PipeReply } from '../../../src/ports/pipe.js';
 import { stateOf } from '../../conformance/records.js';
 import { fc } from '../../property-testing.js';
@@ -59,7 +59,7 @@ const SAMPLES: readonly (readonly [string, Decode, Buffer])[] = [
   [
     'replicated writes',
     decodeLinkRequest,
-    encodeRequestFrame({ kind: 'follow', ...FRAME_HEAD, ...sampleFollows() }, 7),
+    encodeRequestFrame({ kind: 'ownerWrite', ...FRAME_HEAD, ...sampleOwnerWrites() }, 7),
   ],
   [
     'answers',
@@ -343,7 +343,7 @@ function sampleRequests(): Parameters<typeof encodeRequests>[0] {
   ];
 }
 
-function sampleFollows(): PackedFollows {
+function sampleOwnerWrites(): PackedOwnerWrites {
   const operation = makeOperation(id, 'consensus', {
     kind: 'put',
     value: Uint8Array.of(1, 2),
@@ -352,6 +352,6 @@ function sampleFollows(): PackedFollows {
     expect: versionOf(id, 0),
   });
   const context = { now: id.time, windowSize: 32, lifetime: 30_000_000 };
-  const follows = { context, messages: [{ kind: 'follow' as const, key: 'k', parent: id, operation }] };
-  return { ...follows, packed: replicationCodec.pack(follows) };
+  const ownerWrites = { context, messages: [{ kind: 'ownerWrite' as const, key: 'k', parent: id, operation }] };
+  return { ...ownerWrites, packed: replicationCodec.pack(ownerWrites) };
 }

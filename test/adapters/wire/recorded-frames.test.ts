@@ -13,12 +13,24 @@ interface Recorded {
 
 const KINDS = 22;
 
+/** Field and kind names in the recordings, with their names in the source. Frames encode both by position. */
+const CURRENT_NAMES = new Map([
+  ['"edition":', '"software":'],
+  ['"precedent":', '"skewEvidence":'],
+  ['"stand":', '"policyState":'],
+  ['"kind":"follow"', '"kind":"ownerWrite"'],
+]);
+
+function withCurrentNames(line: string): string {
+  return [...CURRENT_NAMES].reduce((text, [recorded, current]) => text.replaceAll(recorded, current), line);
+}
+
 for (const version of [8, 9, 10, 11]) {
   test(`recorded wire version ${version} frames decode correctly and re-encode to identical bytes`, (t) => {
     const recorded = readFileSync(fixture(`version-${version}/frames.jsonl`), 'utf8')
       .trimEnd()
       .split('\n')
-      .map((line) => JSON.parse(line) as Recorded);
+      .map((line) => JSON.parse(withCurrentNames(line)) as Recorded);
     const kinds = new Set<string>();
     for (const [index, { from, frame, says }] of recorded.entries()) {
       const bytes = Buffer.from(frame, 'base64');

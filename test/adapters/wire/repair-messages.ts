@@ -5,7 +5,7 @@ import type { BackgroundMessage, RepairReply } from '../../../src/core/repair/re
 import { ballotAt, stateOf } from '../../conformance/records.js';
 
 const state = stateOf();
-const stand = { epoch: 3, policy: 'PA/EC', settled: false } as const;
+const policyState = { epoch: 3, policy: 'PA/EC', settled: false } as const;
 const mark = { incarnation: '0123456789abcdef', position: 65_536 };
 const range = { from: 'a', to: 'ö\0', reverse: true };
 const content = { version: versionOf(ballotAt(3), 1), value: Uint8Array.of(118), expiresAt: 0 };
@@ -16,7 +16,7 @@ export const requests: readonly BackgroundMessage[] = [
   { kind: 'collect', key: 'k', accepted: ballotAt(1, 2), before: 17 },
   { kind: 'hint', target: 'n3', key: 'k', ballot: ballotAt(4), state },
   { kind: 'settle', key: 'k', ballot: ballotAt(4), state },
-  { kind: 'policy', stand },
+  { kind: 'policy', policyState },
   { kind: 'barrier', epoch: 3 },
   { kind: 'roots', groups: ['n1 n2 n3', 'n2 n3 n4'] },
   { kind: 'children', group: 'n1 n2 n3', level: 3, nodes: [0, 4095] },
@@ -33,7 +33,7 @@ export const replies: readonly RepairReply[] = [
   { kind: 'collected', removed: true },
   { kind: 'hinted', kept: false },
   { kind: 'settled', settled: true },
-  { kind: 'policy', stand },
+  { kind: 'policy', policyState },
   { kind: 'barrier', done: false, permille: 999, keys: 12 },
   { kind: 'digests', digests: Uint32Array.of(0, 1, 0xffff_ffff) },
   { kind: 'keys', keys: [{ key: 'k', accepted: ballotAt(3) }] },

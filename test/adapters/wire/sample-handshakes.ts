@@ -24,5 +24,5 @@ export const linkHello = {
   link: 9,
   bulk: false,
   log: { log: process.incarnation, position: 3 },
-  edition: { release: '1.2.3', wireVersion: 9 },
+  software: { release: '1.2.3', wireVersion: 9 },
 };

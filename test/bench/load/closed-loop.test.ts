@@ -7,17 +7,17 @@ const WAIT_MS = 30_000;
 
 /** Fake operations that resolve asynchronously with `answer(index)` and record the peak concurrency. */
 function operations(answer: (index: number) => unknown): Operations & { started: number; most: number } {
-  let underWay = 0;
+  let inFlight = 0;
   const counted = {
     started: 0,
     most: 0,
     start: async (): Promise<unknown> => {
       const index = counted.started;
       counted.started += 1;
-      underWay += 1;
-      counted.most = Math.max(counted.most, underWay);
+      inFlight += 1;
+      counted.most = Math.max(counted.most, inFlight);
       await new Promise((resolve) => setImmediate(resolve));
-      underWay -= 1;
+      inFlight -= 1;
       return answer(index);
     },
     isRight: (result: unknown) => result === 'right',

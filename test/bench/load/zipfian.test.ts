@@ -59,12 +59,12 @@ test('the most popular scrambled items have the same index and frequency as in Y
   const items = 1000;
   const scrambled = new ScrambledZipfian(items, new SeededRandom(3));
   const seen = frequencies(items, () => scrambled.next());
-  const most = seen.indexOf(Math.max(...seen));
-  t.is(most, reference(0, items));
+  const max = seen.indexOf(Math.max(...seen));
+  t.is(max, reference(0, items));
   // Expected frequency: the probability of rank 0 among 10^10 ranks, plus an equal share of all the other ranks, which
   // the hash spreads evenly over the items.
   const first = 1 / 26.46902820178302;
-  t.true(Math.abs(seen[most]! - first) < 0.1 * first, `${seen[most]}`);
+  t.true(Math.abs(seen[max]! - first) < 0.1 * first, `${seen[max]}`);
   t.true(seen[reference(1, items)]! > 0.015);
   t.true(seen.every((share) => share > 0));
 });
@@ -90,7 +90,7 @@ test('the same seed repeats the key sequence, and a different seed changes it', 
 test('the latest distribution favours the newest key, including after inserts', (t) => {
   const space = new KeySpace(100, 16);
   const picks = new KeySequence(space, 'latest', 7);
-  const most = (): string => {
+  const max = (): string => {
     const counts = new Map<string, number>();
     for (let i = 0; i < 5_000; i += 1) {
       const key = picks.next();
@@ -98,12 +98,12 @@ test('the latest distribution favours the newest key, including after inserts', 
     }
     return [...counts].sort(([, a], [, b]) => b - a)[0]![0];
   };
-  t.is(most(), space.name(99));
+  t.is(max(), space.name(99));
   const inserted = [space.take(), space.take(), space.take()];
   space.stored(inserted[2]!);
   space.stored(inserted[0]!);
   t.is(space.count, 101);
-  t.is(most(), space.name(100));
+  t.is(max(), space.name(100));
   space.stored(inserted[1]!);
-  t.is(most(), space.name(102));
+  t.is(max(), space.name(102));
 });

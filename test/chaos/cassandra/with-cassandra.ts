@@ -4,11 +4,11 @@ import test from 'ava';
 import { cassandraInstallation } from '../../../chaos/cassandra/installation.js';
 
 /** Downloading Cassandra takes about 30 s. A much longer wait means that the Maven repository is unreachable. */
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 const isThere = await Promise.race([
   cassandraInstallation().then(Boolean, () => false),
-  sleep(PATIENCE_MS, false, { ref: false }),
+  sleep(TIMEOUT_MS, false, { ref: false }),
 ]);
 
 export const withCassandra = isThere ? test.serial : test.serial.skip;

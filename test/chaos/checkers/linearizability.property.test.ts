@@ -34,7 +34,7 @@ function loadFrom(
     deletes: random.unit() * 0.2,
     unknown: random.unit() * 0.3,
     weak: random.unit() * 0.3,
-    tellsFound: random.chance(0.5),
+    reportsCurrentVersion: random.chance(0.5),
   };
 }
 

@@ -199,11 +199,11 @@ export const apiConformance: readonly Promised[] = [
       t.teardown(() => echo.close());
       const made = await ask(url, 'POST', '/proxies', { ...wanted('a'), upstream: echo.address });
       const { listen } = made.body as ListedProxy;
-      const talker = await TcpClient.to(listen);
-      talker.say('one');
-      await talker.hears(3);
+      const tcpClient = await TcpClient.to(listen);
+      tcpClient.say('one');
+      await tcpClient.waitForBytes(3);
       await ask(url, 'PATCH', '/proxies/a', { enabled: false });
-      await talker.ends();
+      await tcpClient.ends();
       const refused = await TcpClient.to(listen);
       await refused.ends();
       t.is(refused.received.length, 0);
@@ -211,7 +211,7 @@ export const apiConformance: readonly Promised[] = [
       const after = await TcpClient.to(listen);
       t.teardown(() => after.close());
       after.say('two');
-      await after.hears(3);
+      await after.waitForBytes(3);
       t.is(after.received.toString(), 'two');
     },
   ],

@@ -42,9 +42,9 @@ test('proxies connect only to loopback upstreams', async (t) => {
   const url = await started(t);
   const wanted = { name: 'a', listen: 'localhost:0', upstream: '192.0.2.1:80' };
   const { listen } = (await ask(url, 'POST', '/proxies', wanted)).body as { listen: string };
-  const talker = await TcpClient.to(listen);
-  await talker.ends();
-  t.is(talker.received.length, 0);
+  const tcpClient = await TcpClient.to(listen);
+  await tcpClient.ends();
+  t.is(tcpClient.received.length, 0);
 });
 
 test('any loopback address is a valid upstream, but a host name that resembles one is not', (t) => {

@@ -28,9 +28,9 @@ export class TcpClient {
 
   static async to(address: string): Promise<TcpClient> {
     const [host = '', port] = address.split(':');
-    const talker = new TcpClient(host, Number(port));
-    await new Promise((resolve) => talker.#socket.once('connect', resolve).once('close', resolve));
-    return talker;
+    const tcpClient = new TcpClient(host, Number(port));
+    await new Promise((resolve) => tcpClient.#socket.once('connect', resolve).once('close', resolve));
+    return tcpClient;
   }
 
   say(data: string | Buffer): void {
@@ -44,7 +44,7 @@ export class TcpClient {
   }
 
   /** Returns the milliseconds from the last send until `bytes` bytes have arrived in total. Throws on timeout. */
-  async hears(bytes: number): Promise<number> {
+  async waitForBytes(bytes: number): Promise<number> {
     if (await waitUntil(() => this.received.length >= bytes, WAIT_MS)) return performance.now() - this.#actedMs;
     throw new Error(`only ${this.received.length} of ${bytes} bytes arrived`);
   }

@@ -32,9 +32,9 @@ async function bench(t: ExecutionContext, url: string, { answers = true } = {}):
   return {
     echo,
     dial: async () => {
-      const talker = await TcpClient.to(listen);
-      t.teardown(() => talker.close());
-      return talker;
+      const tcpClient = await TcpClient.to(listen);
+      t.teardown(() => tcpClient.close());
+      return tcpClient;
     },
     add: (type, stream, attributes = {}, more = {}) => good('POST', '', { type, stream, attributes, ...more }),
     change: (name, body) => good('PATCH', `/${name}`, body),
@@ -42,12 +42,12 @@ async function bench(t: ExecutionContext, url: string, { answers = true } = {}):
   };
 }
 
-async function isSilent(talker: TcpClient, bytes: number): Promise<boolean> {
-  return !(await waitUntil(() => talker.received.length > bytes || talker.end !== undefined, SILENCE_MS));
+async function isSilent(tcpClient: TcpClient, bytes: number): Promise<boolean> {
+  return !(await waitUntil(() => tcpClient.received.length > bytes || tcpClient.end !== undefined, SILENCE_MS));
 }
 
-function tookAtLeast(t: ExecutionContext, tookMs: number, leastMs: number): void {
-  t.true(tookMs >= leastMs - TOLERANCE_MS, `${tookMs} ms`);
+function tookAtLeast(t: ExecutionContext, tookMs: number, minMs: number): void {
+  t.true(tookMs >= minMs - TOLERANCE_MS, `${tookMs} ms`);
 }
 
 const bytesOf = (length: number): Buffer => Buffer.from(Array.from({ length }, (_, i) => i % 251));
@@ -57,11 +57,11 @@ export const toxicConformance: readonly Promised[] = [
     'without toxics every byte gets through in order, both ways',
     async (t, url) => {
       const { dial, echo } = await bench(t, url);
-      const talker = await dial();
+      const tcpClient = await dial();
       const sent = bytesOf(3_000_000);
-      talker.say(sent);
-      await talker.hears(sent.length);
-      t.true(talker.received.equals(sent));
+      tcpClient.say(sent);
+      await tcpClient.waitForBytes(sent.length);
+      t.true(tcpClient.received.equals(sent));
       t.true(echo.received[0]!.equals(sent));
     },
   ],
@@ -69,13 +69,13 @@ export const toxicConformance: readonly Promised[] = [
     'data from a closing upstream is delivered before the connection closes',
     async (t, url) => {
       const { dial, echo } = await bench(t, url);
-      const talker = await dial();
-      talker.say('hello');
-      await talker.hears(5);
+      const tcpClient = await dial();
+      tcpClient.say('hello');
+      await tcpClient.waitForBytes(5);
       echo.sockets[0]!.end('bye');
-      await talker.ends();
-      t.is(talker.received.toString(), 'hellobye');
-      t.is(talker.end, 'closed');
+      await tcpClient.ends();
+      t.is(tcpClient.received.toString(), 'hellobye');
+      t.is(tcpClient.end, 'closed');
     },
   ],
   [
@@ -83,35 +83,35 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, echo } = await bench(t, url);
       await echo.close();
-      const talker = await dial();
-      await talker.ends();
-      t.is(talker.received.length, 0);
+      const tcpClient = await dial();
+      await tcpClient.ends();
+      t.is(tcpClient.received.length, 0);
     },
   ],
   [
     'the latency toxic delays data, including on existing connections, until it is removed',
     async (t, url) => {
       const { dial, add, change, remove } = await bench(t, url);
-      const talker = await dial();
-      talker.say('a');
-      await talker.hears(1);
+      const tcpClient = await dial();
+      tcpClient.say('a');
+      await tcpClient.waitForBytes(1);
       await add('latency', 'upstream', { latency: 200 });
-      talker.say('b');
-      tookAtLeast(t, await talker.hears(2), 200);
+      tcpClient.say('b');
+      tookAtLeast(t, await tcpClient.waitForBytes(2), 200);
       await add('latency', 'downstream', { latency: 150 });
-      talker.say('c');
-      tookAtLeast(t, await talker.hears(3), 350);
+      tcpClient.say('c');
+      tookAtLeast(t, await tcpClient.waitForBytes(3), 350);
       await change('latency_upstream', { attributes: { latency: 0 } });
       await change('latency_downstream', { attributes: { latency: 300, jitter: 100 } });
-      talker.say('d');
-      tookAtLeast(t, await talker.hears(4), 200);
+      tcpClient.say('d');
+      tookAtLeast(t, await tcpClient.waitForBytes(4), 200);
       await change('latency_downstream', { attributes: { latency: 60_000, jitter: 0 } });
-      talker.say('e');
-      t.true(await isSilent(talker, 4));
+      tcpClient.say('e');
+      t.true(await isSilent(tcpClient, 4));
       // Removing the toxic releases delayed data immediately.
       await remove('latency_downstream');
-      await talker.hears(5);
-      t.is(talker.received.toString(), 'abcde');
+      await tcpClient.waitForBytes(5);
+      t.is(tcpClient.received.toString(), 'abcde');
     },
   ],
   [
@@ -119,11 +119,11 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('latency', 'upstream', { latency: 100, jitter: 100 });
-      const talker = await dial();
+      const tcpClient = await dial();
       const sent = bytesOf(200_000);
-      for (let at = 0; at < sent.length; at += 1_000) talker.say(sent.subarray(at, at + 1_000));
-      await talker.hears(sent.length);
-      t.true(talker.received.equals(sent));
+      for (let at = 0; at < sent.length; at += 1_000) tcpClient.say(sent.subarray(at, at + 1_000));
+      await tcpClient.waitForBytes(sent.length);
+      t.true(tcpClient.received.equals(sent));
     },
   ],
   [
@@ -131,16 +131,16 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add, remove } = await bench(t, url);
       await add('bandwidth', 'downstream', { rate: 100 });
-      const talker = await dial();
+      const tcpClient = await dial();
       const sent = bytesOf(60_000);
-      talker.say(sent);
+      tcpClient.say(sent);
       // 60 KB at 100 KB/s take 600 ms.
-      const took = await talker.hears(sent.length);
+      const took = await tcpClient.waitForBytes(sent.length);
       t.true(took >= 400, `${took} ms`);
-      talker.say(sent);
+      tcpClient.say(sent);
       await remove('bandwidth_downstream');
-      await talker.hears(2 * sent.length);
-      t.true(talker.received.equals(Buffer.concat([sent, sent])));
+      await tcpClient.waitForBytes(2 * sent.length);
+      t.true(tcpClient.received.equals(Buffer.concat([sent, sent])));
     },
   ],
   [
@@ -148,12 +148,12 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add, remove } = await bench(t, url);
       await add('bandwidth', 'upstream', { rate: 0 });
-      const talker = await dial();
-      talker.say('held back');
-      t.true(await isSilent(talker, 0));
+      const tcpClient = await dial();
+      tcpClient.say('held back');
+      t.true(await isSilent(tcpClient, 0));
       await remove('bandwidth_upstream');
-      await talker.hears(9);
-      t.is(talker.received.toString(), 'held back');
+      await tcpClient.waitForBytes(9);
+      t.is(tcpClient.received.toString(), 'held back');
     },
   ],
   [
@@ -161,28 +161,28 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add, echo } = await bench(t, url);
       await add('slow_close', 'downstream', { delay: 400 });
-      const talker = await dial();
-      talker.say('x');
-      await talker.hears(1);
+      const tcpClient = await dial();
+      tcpClient.say('x');
+      await tcpClient.waitForBytes(1);
       echo.sockets[0]!.destroy();
-      t.true((await talker.ends()) >= 400 - 50);
+      t.true((await tcpClient.ends()) >= 400 - 50);
     },
   ],
   [
     'the timeout toxic drops data in one direction, and closes the connection only when the toxic is removed',
     async (t, url) => {
       const { dial, add, remove, echo } = await bench(t, url, { answers: false });
-      const talker = await dial();
-      talker.say('before');
+      const tcpClient = await dial();
+      tcpClient.say('before');
       t.true(await waitUntil(() => echo.received[0]?.length === 6, WAIT_MS));
       await add('timeout', 'upstream', { timeout: 0 });
-      talker.say('lost');
+      tcpClient.say('lost');
       echo.sockets[0]!.write('heard');
-      await talker.hears(5);
-      t.true(await isSilent(talker, 5));
+      await tcpClient.waitForBytes(5);
+      t.true(await isSilent(tcpClient, 5));
       t.is(echo.received[0]!.toString(), 'before');
       await remove('timeout_upstream');
-      await talker.ends();
+      await tcpClient.ends();
       t.is(echo.received[0]!.toString(), 'before');
       const next = await dial();
       next.say('after');
@@ -196,11 +196,11 @@ export const toxicConformance: readonly Promised[] = [
       await add('timeout', 'downstream', { timeout: 300 });
       // The timeout may start when the connection opens.
       const dialledMs = performance.now();
-      const talker = await dial();
-      talker.say('x');
-      await talker.ends();
+      const tcpClient = await dial();
+      tcpClient.say('x');
+      await tcpClient.ends();
       t.true(performance.now() - dialledMs >= 300 - 50);
-      t.is(talker.received.length, 0);
+      t.is(tcpClient.received.length, 0);
     },
   ],
   [
@@ -208,11 +208,11 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('reset_peer', 'upstream', { timeout: 0 });
-      const talker = await dial();
-      talker.say('x');
-      await talker.ends();
-      t.is(talker.end, 'reset');
-      t.is(talker.received.length, 0);
+      const tcpClient = await dial();
+      tcpClient.say('x');
+      await tcpClient.ends();
+      t.is(tcpClient.end, 'reset');
+      t.is(tcpClient.received.length, 0);
     },
   ],
   [
@@ -220,10 +220,10 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('reset_peer', 'downstream', { timeout: 300 });
-      const talker = await dial();
-      talker.say('x');
-      t.true((await talker.ends()) >= 300 - 50);
-      t.is(talker.end, 'reset');
+      const tcpClient = await dial();
+      tcpClient.say('x');
+      t.true((await tcpClient.ends()) >= 300 - 50);
+      t.is(tcpClient.end, 'reset');
     },
   ],
   [
@@ -231,11 +231,11 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('slicer', 'downstream', { average_size: 100, size_variation: 50, delay: 2_000 });
-      const talker = await dial();
+      const tcpClient = await dial();
       const sent = bytesOf(10_000);
-      talker.say(sent);
-      const took = await talker.hears(sent.length);
-      t.true(talker.received.equals(sent));
+      tcpClient.say(sent);
+      const took = await tcpClient.waitForBytes(sent.length);
+      t.true(tcpClient.received.equals(sent));
       // The data is sliced into more than 60 pieces sent 2 ms apart, which sets a minimum transfer time.
       t.true(took >= 80, `${took} ms`);
     },
@@ -245,13 +245,13 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add, change } = await bench(t, url);
       await add('limit_data', 'downstream', { bytes: 10 });
-      const talker = await dial();
-      talker.say('12345');
-      await talker.hears(5);
+      const tcpClient = await dial();
+      tcpClient.say('12345');
+      await tcpClient.waitForBytes(5);
       await change('limit_data_downstream', { attributes: { bytes: 8 } });
-      talker.say('67890');
-      await talker.ends();
-      t.is(talker.received.toString(), '12345678');
+      tcpClient.say('67890');
+      await tcpClient.ends();
+      t.is(tcpClient.received.toString(), '12345678');
     },
   ],
   [
@@ -260,13 +260,13 @@ export const toxicConformance: readonly Promised[] = [
       const { dial, add, remove } = await bench(t, url);
       await add('latency', 'downstream', { latency: 200 });
       await add('limit_data', 'downstream', { bytes: 4 });
-      const talker = await dial();
-      talker.say('abc');
-      tookAtLeast(t, await talker.hears(3), 200);
+      const tcpClient = await dial();
+      tcpClient.say('abc');
+      tookAtLeast(t, await tcpClient.waitForBytes(3), 200);
       await remove('latency_downstream');
-      talker.say('def');
-      await talker.ends();
-      t.is(talker.received.toString(), 'abcd');
+      tcpClient.say('def');
+      await tcpClient.ends();
+      t.is(tcpClient.received.toString(), 'abcd');
     },
   ],
   [
@@ -276,15 +276,15 @@ export const toxicConformance: readonly Promised[] = [
       await add('timeout', 'downstream', {}, { toxicity: 0 });
       const spared = await dial();
       spared.say('x');
-      await spared.hears(1);
+      await spared.waitForBytes(1);
       await remove('timeout_downstream');
       await add('limit_data', 'downstream', { bytes: 0 }, { toxicity: 0.5 });
-      const talkers = await Promise.all(Array.from({ length: 60 }, () => dial()));
-      for (const talker of talkers) talker.say('x');
-      t.true(await waitUntil(() => talkers.every((one) => one.received.length + (one.end ? 1 : 0) > 0), WAIT_MS));
-      const hurt = talkers.filter((one) => one.received.length === 0).length;
+      const tcpClients = await Promise.all(Array.from({ length: 60 }, () => dial()));
+      for (const tcpClient of tcpClients) tcpClient.say('x');
+      t.true(await waitUntil(() => tcpClients.every((one) => one.received.length + (one.end ? 1 : 0) > 0), WAIT_MS));
+      const affected = tcpClients.filter((one) => one.received.length === 0).length;
       // The count falls outside these bounds less than once in a million runs.
-      t.true(hurt > 8 && hurt < 52, `${hurt} of 60`);
+      t.true(affected > 8 && affected < 52, `${affected} of 60`);
     },
   ],
 ];

@@ -23,7 +23,7 @@ export interface Load {
   /** Number of distinct values. Repeated values do not identify their writer. */
   readonly values?: number;
   /** Whether a failed condition reports the current version. */
-  readonly tellsFound?: boolean;
+  readonly reportsCurrentVersion?: boolean;
 }
 
 interface Held {
@@ -128,7 +128,7 @@ class AtomicRun {
       this.#after(DELAY_MS, () => {
         seen.set(invoke.key, held);
         if (!applied) {
-          const found = this.load.tellsFound === false ? {} : versionField(before.version);
+          const found = this.load.reportsCurrentVersion === false ? {} : versionField(before.version);
           this.#end(invoke, 'fail', { code: 'CONDITION_FAILED', ...found, receipt });
         } else if (invoke.kind === 'get') {
           this.#end(invoke, 'ok', { ...versionField(held.version), value: held.value, receipt });

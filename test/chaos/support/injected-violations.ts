@@ -67,6 +67,6 @@ export function plantSwappedOrder(history: readonly HistoryEvent[], random: Seed
 /**
  * Generated histories are sorted by time, so an operation's `start` and `end` are also indexes into the event array.
  */
-function changed(history: readonly HistoryEvent[], place: number, fields: Partial<HistoryEvent>): HistoryEvent[] {
-  return history.map((event, at) => (at === place ? { ...event, ...fields } : event));
+function changed(history: readonly HistoryEvent[], index: number, fields: Partial<HistoryEvent>): HistoryEvent[] {
+  return history.map((event, at) => (at === index ? { ...event, ...fields } : event));
 }

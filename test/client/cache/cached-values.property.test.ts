@@ -118,10 +118,10 @@ class Run {
 
   async #put(key: string, value: Buffer): Promise<void> {
     await this.#here.client.put(key, value);
-    this.#told.set(key, Math.max(this.#told.get(key) ?? -1, this.#placeOf(key, value)));
+    this.#told.set(key, Math.max(this.#told.get(key) ?? -1, this.#indexOf(key, value)));
   }
 
-  #placeOf(key: string, value: Buffer): number {
+  #indexOf(key: string, value: Buffer): number {
     return this.#registers.of(key).findIndex((one) => one.value !== null && value.equals(one.value));
   }
 
@@ -130,7 +130,7 @@ class Run {
     const startedMs = this.#here.clock.nowMs;
     const told = this.#told.get(key) ?? -1;
     const { found, value, source, ageMs } = await this.cache.get<Buffer>(key);
-    const at = found ? this.#placeOf(key, value!) : -1;
+    const at = found ? this.#indexOf(key, value!) : -1;
     const next = this.#registers.of(key)[at + 1];
     if (found && at < 0) throw new Error(`${key} never had ${value!.toString()}`);
     if (at < told) throw new Error(`${key} returned a value older than this client's last write (${source})`);

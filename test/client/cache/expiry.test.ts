@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { NearCache } from '../../../src/client/cache/near-cache.js';
 import type { NearCacheOptions } from '../../../src/client/calls/options.js';
-import { fails, opening, settled, world, type Connected } from '../client-fixture.js';
+import { fails, opening, settled, createFixture, type Connected } from '../client-fixture.js';
 import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 
 const TTL_MS = 300;
@@ -15,7 +15,7 @@ interface Rig extends Connected {
 
 /** Every key expires TTL_MS from now. The nodes' clocks are `skewMs` ahead of the client's. */
 async function expiring(nearCache: NearCacheOptions, skewMs = 0): Promise<Rig> {
-  const here = world();
+  const here = createFixture();
   const { clock, cluster } = here;
   const done = <T>(call: Promise<T>): Promise<T> => clock.turn().then(() => call);
   for (const node of ['n1', 'n2', 'n3']) cluster.clockAhead.set(node, skewMs * 1_000);

@@ -1,10 +1,10 @@
 import test from 'ava';
 import type { PutEntry } from '../../../src/client/calls/put-entry.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
-import { answersAfter, connected, fails, goodReply, settled, type World } from '../client-fixture.js';
+import { answersAfter, connected, fails, goodReply, settled, type ClientFixture } from '../client-fixture.js';
 
 /** The cluster answers `count` requests every 10 ms, in order of arrival. */
-function serveAtRate({ cluster, clock }: World, count: number): void {
+function serveAtRate({ cluster, clock }: ClientFixture, count: number): void {
   let served = 0;
   const serve = (): void => {
     const next = cluster.received.slice(served, served + count);

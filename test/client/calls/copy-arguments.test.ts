@@ -4,7 +4,7 @@ import { snapshot } from '../../../src/client/calls/copy-arguments.js';
 import type { Client } from '../../../src/client/client.js';
 import type { StandardSchema } from '../../../src/client/collections/standard-schema.js';
 import type { Level } from '../../../src/core/level.js';
-import { connected, fails, goodReply, settled, type World } from '../client-fixture.js';
+import { connected, fails, goodReply, settled, type ClientFixture } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
 /** A schema that accepts every value: bytes synchronously, other values asynchronously. */
@@ -22,7 +22,7 @@ const STORES = {
   'collection with an asynchronous schema': (client: Client) => client.collection('c/', SCHEMA),
 };
 
-function putsSent({ cluster }: World): Map<string, unknown> {
+function putsSent({ cluster }: ClientFixture): Map<string, unknown> {
   const codec = new MsgpackValueCodec();
   const puts = new Map<string, unknown>();
   for (const { request } of cluster.received) {

@@ -69,8 +69,8 @@ async function forgetful(): Promise<{ client: Client; clock: FakeClock; nodes: F
   const clock = new FakeClock();
   const nodes = new Forgetful(clock);
   const values = { codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
-  const parts = { transport: nodes, changes: NO_CHANGES, clock, random: HALF, ...values };
-  const opening = Client.open(settingsOf({ breaker: false }, [{ address: 'n1:7401' }]), parts);
+  const deps = { transport: nodes, changes: NO_CHANGES, clock, random: HALF, ...values };
+  const opening = Client.open(settingsOf({ breaker: false }, [{ address: 'n1:7401' }]), deps);
   await clock.turn();
   return { client: await opening, clock, nodes };
 }

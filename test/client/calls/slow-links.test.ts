@@ -4,7 +4,7 @@ import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Reply } from '../../../src/core/request.js';
 import type { ChangeTransport } from '../../../src/ports/changes.js';
 import type { PipeRequest } from '../../../src/ports/pipe.js';
-import { HALF, opening, settled, world } from '../client-fixture.js';
+import { HALF, opening, settled, createFixture } from '../client-fixture.js';
 import { mutated, type FakePipe } from '../fake-cluster.js';
 import { Contents, keysOf, numberedKeys } from '../scan/scan-cluster.js';
 
@@ -27,7 +27,7 @@ interface Frame {
 
 /** With `isBatched`, simultaneous requests share a frame. Otherwise most frames are too small to report progress. */
 async function slowLink({ isBatched = true, wire = 10 } = {}, options: ClientOptions = {}) {
-  const here = world();
+  const here = createFixture();
   const { cluster, clock } = here;
   const contents = new Contents(cluster.nodes);
   contents.pageMax = 100;

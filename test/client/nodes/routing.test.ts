@@ -1,6 +1,6 @@
 import test from 'ava';
 import { Ring } from '../../../src/core/ring.js';
-import { connected, fails, keyOf, opening, world } from '../client-fixture.js';
+import { connected, fails, keyOf, opening, createFixture } from '../client-fixture.js';
 import { mutated, valueReply } from '../fake-cluster.js';
 
 const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];
@@ -39,20 +39,20 @@ test('a request goes to the primary of its key', async (t) => {
 test('writes go to the next replica if the primary is disconnected, and to any node if all replicas are', async (t) => {
   const { client, cluster, clock } = await connected({ nodes: FIVE });
   cluster.script = (_, request) => mutated(request);
-  const homes = new Ring({ nodes: FIVE, replicas: 3 }).homeReplicas('key');
-  for (const node of homes) {
+  const replicas = new Ring({ nodes: FIVE, replicas: 3 }).replicasOf('key');
+  for (const node of replicas) {
     cluster.down.add(node);
     cluster.pipeTo(node).lose('killed');
     await Promise.all([client.put('key', 1), clock.turn()]);
   }
   const asked = cluster.received.map(({ node }) => node);
-  t.deepEqual(asked.slice(0, 2), homes.slice(1));
+  t.deepEqual(asked.slice(0, 2), replicas.slice(1));
   t.is(asked.length, 3);
-  t.false(homes.includes(asked[2]!));
+  t.false(replicas.includes(asked[2]!));
 });
 
 test('addresses that lead to nodes already known are recognised by the node’s name', async (t) => {
-  const here = world();
+  const here = createFixture();
   const given = [{ address: 'alias-n1:1' }, { address: 'alias-n2:1' }, { address: 'alias-n3:1' }];
   const client = opening(here, given);
   await here.clock.turn();
@@ -68,7 +68,7 @@ test('addresses that lead to nodes already known are recognised by the node’s 
 });
 
 test('two given addresses of one node make one connection', async (t) => {
-  const here = world({ nodes: ['n1'], replicas: 1 });
+  const here = createFixture({ nodes: ['n1'], replicas: 1 });
   const client = opening(here, [{ address: 'alias-n1:1' }, { address: 'n1:7401' }]);
   await here.clock.turn();
   t.is((await client).cluster.nodes.length, 1);
@@ -91,7 +91,7 @@ test('a node that now belongs to another cluster is not used', async (t) => {
 });
 
 test('connect fails immediately with the reason if every address refuses the connection', async (t) => {
-  const here = world();
+  const here = createFixture();
   for (const node of here.cluster.nodes) here.cluster.down.add(node);
   const error = fails(t, opening(here, [{ address: 'n1:7401' }, { address: 'n2:7401' }]), 'UNAVAILABLE');
   await here.clock.turn();
@@ -101,7 +101,7 @@ test('connect fails immediately with the reason if every address refuses the con
 });
 
 test('connect fails after two seconds if nodes accept the connection but never respond', async (t) => {
-  const here = world();
+  const here = createFixture();
   for (const node of here.cluster.nodes) here.cluster.silent.add(node);
   const error = fails(t, opening(here), 'UNAVAILABLE');
   await here.clock.pass(2_000);
@@ -110,7 +110,7 @@ test('connect fails after two seconds if nodes accept the connection but never r
 });
 
 test('one silent node does not hold up connecting for long', async (t) => {
-  const here = world();
+  const here = createFixture();
   here.cluster.silent.add('n2');
   const client = opening(here);
   await here.clock.pass(250);

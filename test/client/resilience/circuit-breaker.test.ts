@@ -19,21 +19,21 @@ function watched(options: CircuitBreakerOptions = {}): Watched {
 }
 
 function acquire(t: ExecutionContext, breaker: CircuitBreaker, nowMs: number): Lease {
-  const leave = breaker.tryAcquire(nowMs);
-  if (leave.granted) return leave;
-  throw new Error(`${t.title}: refused for ${leave.retryAfterMs} ms`);
+  const permit = breaker.tryAcquire(nowMs);
+  if (permit.granted) return permit;
+  throw new Error(`${t.title}: refused for ${permit.retryAfterMs} ms`);
 }
 
 function refusedFor(breaker: CircuitBreaker, nowMs: number): number | undefined {
-  const leave = breaker.tryAcquire(nowMs);
-  return leave.granted ? undefined : leave.retryAfterMs;
+  const permit = breaker.tryAcquire(nowMs);
+  return permit.granted ? undefined : permit.retryAfterMs;
 }
 
 function report(t: ExecutionContext, breaker: CircuitBreaker, outcomes: string, nowMs: number): void {
   for (const outcome of outcomes) {
-    const leave = acquire(t, breaker, nowMs);
-    if (outcome === 'x') leave.fail(nowMs);
-    else leave.succeed(nowMs);
+    const permit = acquire(t, breaker, nowMs);
+    if (outcome === 'x') permit.fail(nowMs);
+    else permit.succeed(nowMs);
   }
 }
 
@@ -83,9 +83,9 @@ test('the circuit breaker’s call counts expire one time bucket at a time', (t)
 
 test('a closed circuit breaker reuses one permit object for all calls', (t) => {
   const { breaker } = watched();
-  const leave = breaker.tryAcquire(0);
+  const permit = breaker.tryAcquire(0);
   report(t, breaker, '.x'.repeat(5), 0);
-  t.is(breaker.tryAcquire(5_000), leave);
+  t.is(breaker.tryAcquire(5_000), permit);
 });
 
 test('a call that releases its circuit breaker permit counts as neither a success nor a failure', (t) => {
@@ -247,10 +247,10 @@ test('for any sequence of events, probes stay within their limit and no call is 
       for (const step of steps) {
         if (step === 'acquire') {
           const wasAvailable = breaker.isAvailable(nowMs);
-          const leave = breaker.tryAcquire(nowMs);
-          t.is(leave.granted, wasAvailable);
-          if (leave.granted) held.push(leave);
-          else t.true(breaker.isAvailable(nowMs + leave.retryAfterMs));
+          const permit = breaker.tryAcquire(nowMs);
+          t.is(permit.granted, wasAvailable);
+          if (permit.granted) held.push(permit);
+          else t.true(breaker.isAvailable(nowMs + permit.retryAfterMs));
         } else if ('passMs' in step) {
           nowMs += step.passMs;
         } else if (held.length > 0) {

@@ -17,16 +17,16 @@ test('there is no hedge delay until there are enough samples', (t) => {
   t.not(hedge.delayMs(0, 100), undefined);
 });
 
-for (const [slowMs, least, most] of [
+for (const [slowMs, min, max] of [
   [0.3, 10, 10],
   [9, 10, 10],
   [40, 40, 42.6],
   [499, 499, 500],
   [5_000, 500, 500],
 ] as const) {
-  test(`a p99 latency of ${slowMs} ms results in a hedge delay of ${least} to ${most} ms`, (t) => {
+  test(`a p99 latency of ${slowMs} ms results in a hedge delay of ${min} to ${max} ms`, (t) => {
     const delayMs = observed(0.2, slowMs).delayMs(0, 0)!;
-    t.true(delayMs >= least && delayMs <= most, `${delayMs}`);
+    t.true(delayMs >= min && delayMs <= max, `${delayMs}`);
   });
 }
 

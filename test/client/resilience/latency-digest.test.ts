@@ -45,8 +45,8 @@ test('latency samples expire one time slice at a time', (t) => {
   for (let second = 0; second < 6; second += 1) digest.record(second + 1, second * 1_000);
   for (let second = 5; second <= 11; second += 1) {
     t.is(digest.samples(second * 1_000), 11 - second);
-    const least = digest.quantile(0, second * 1_000);
-    t.is(least === undefined ? undefined : Math.floor(least), second === 11 ? undefined : second - 4);
+    const min = digest.quantile(0, second * 1_000);
+    t.is(min === undefined ? undefined : Math.floor(min), second === 11 ? undefined : second - 4);
   }
 });
 

@@ -3,9 +3,9 @@ import { RetryBudget, type RetryBudgetOptions } from '../../../src/client/resili
 import { fc } from '../../property-testing.js';
 
 /** Counts the concurrent extra attempts that the budget allows. */
-function extras(budget: RetryBudget, underWay: number): number {
+function extras(budget: RetryBudget, inFlight: number): number {
   let count = 0;
-  while (budget.tryRetry(underWay)) count += 1;
+  while (budget.tryRetry(inFlight)) count += 1;
   return count;
 }
 
@@ -40,7 +40,7 @@ test('hedged requests use the same token budget as retries', (t) => {
   t.is(budget.tokens, 1);
 });
 
-for (const [underWay, most] of [
+for (const [inFlight, max] of [
   [0, 3],
   [1, 3],
   [15, 3],
@@ -49,12 +49,12 @@ for (const [underWay, most] of [
   [24, 4],
   [400, 80],
 ] as const) {
-  test(`${underWay} calls in flight allow ${most} concurrent extra attempts`, (t) => {
+  test(`${inFlight} calls in flight allow ${max} concurrent extra attempts`, (t) => {
     const budget = new RetryBudget();
-    t.is(extras(budget, underWay), most);
-    t.is(budget.extra, most);
+    t.is(extras(budget, inFlight), max);
+    t.is(budget.extra, max);
     budget.ended(2);
-    t.is(extras(budget, underWay), 2);
+    t.is(extras(budget, inFlight), 2);
   });
 }
 

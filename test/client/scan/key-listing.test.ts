@@ -17,7 +17,7 @@ const KEYS = [
 async function loaded(): Promise<Connected & { readonly lists: Map<string, string[]> }> {
   const here = await connected({ nodes: FIVE });
   const ring = new Ring({ nodes: FIVE, replicas: 3 });
-  const lists = new Map(FIVE.map((node) => [node, KEYS.filter((key) => ring.homeReplicas(key).includes(node))]));
+  const lists = new Map(FIVE.map((node) => [node, KEYS.filter((key) => ring.replicasOf(key).includes(node))]));
   here.cluster.script = (node, request) => page(lists.get(node)!, request);
   return { ...here, lists };
 }

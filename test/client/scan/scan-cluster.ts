@@ -15,7 +15,7 @@ import type {
 } from '../../../src/core/request.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
-import { connected, opening, world, type Connected } from '../client-fixture.js';
+import { connected, opening, createFixture, type Connected } from '../client-fixture.js';
 import { valueReply, type FakeClusterOptions } from '../fake-cluster.js';
 
 /** A value, or the ballot of a tombstone. */
@@ -40,11 +40,11 @@ export class Contents {
     this.#held = new Map(nodes.map((node) => [node, new Map<string, Held>()]));
   }
 
-  put(key: string, value: string | Uint8Array = key, nodes = this.#ring.homeReplicas(key)): void {
+  put(key: string, value: string | Uint8Array = key, nodes = this.#ring.replicasOf(key)): void {
     for (const node of nodes) this.#held.get(node)!.set(key, typeof value === 'string' ? Buffer.from(value) : value);
   }
 
-  delete(key: string, nodes = this.#ring.homeReplicas(key), time = 5): void {
+  delete(key: string, nodes = this.#ring.replicasOf(key), time = 5): void {
     for (const node of nodes) this.#held.get(node)!.set(key, ballotAt(time));
   }
 
@@ -83,7 +83,7 @@ export class Contents {
 
   /** Simulates a quorum read, which returns the state held by most replicas. */
   #read(key: string): ValueReply {
-    const copies = this.#ring.homeReplicas(key).map((node) => this.#held.get(node)!.get(key));
+    const copies = this.#ring.replicasOf(key).map((node) => this.#held.get(node)!.get(key));
     const values = copies.filter((held) => held instanceof Uint8Array);
     return valueReply(values.length >= 2 ? values[0]! : null);
   }
@@ -108,7 +108,7 @@ export async function coordinated(
   options: ClientOptions = {},
   old: readonly string[] = [],
 ): Promise<Scannable> {
-  const here = world();
+  const here = createFixture();
   for (const node of here.cluster.nodes) here.cluster.wireVersions.set(node, old.includes(node) ? 9 : 10);
   const client = opening(here, undefined, options);
   await here.clock.turn();

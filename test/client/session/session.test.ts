@@ -4,7 +4,7 @@ import type { Session } from '../../../src/client/session/session.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { MutateRequest } from '../../../src/core/request.js';
 import { Seeded } from '../../chaos/support/seeded.js';
-import { connected, fails, opening, world, type Connected } from '../client-fixture.js';
+import { connected, fails, opening, createFixture, type Connected } from '../client-fixture.js';
 import { LaggingReplicas } from '../lagging-replicas.js';
 
 const ONE = { level: 'ONE' } as const;
@@ -165,7 +165,7 @@ test('a value that a session saw expire does not reappear from a node with a slo
 test('session tokens that are malformed, modified, or from another cluster or secret are refused', async (t) => {
   const { session, client } = await stranded(t);
   const { token } = session;
-  const elsewhere = world({ policy: 'PC/EL' });
+  const elsewhere = createFixture({ policy: 'PC/EL' });
   elsewhere.cluster.name = 'another';
   const opened = opening(elsewhere);
   await elsewhere.clock.turn();

@@ -97,9 +97,9 @@ class World implements ChangeTransport {
     else if (step.kind === 'join') this.#cut.delete(step.node);
     else if (step.kind === 'deliver') this.#deliver(step.node, step.count);
     else if (step.kind === 'crash') {
-      const { places } = this.watcher;
+      const { positions } = this.watcher;
       this.watcher.stop();
-      this.watcher = this.#watch(places);
+      this.watcher = this.#watch(positions);
     } else await this.clock.pass(600);
   }
 
@@ -112,20 +112,20 @@ class World implements ChangeTransport {
     }
   }
 
-  #watch(places: ChangeLogPositions | undefined): ChangeStreams {
+  #watch(positions: ChangeLogPositions | undefined): ChangeStreams {
     const members = NODES.map((id) => ({ id, pipe: { address: id, open: true } }));
     const nodes = { members, ring: new Ring({ nodes: NODES, replicas: 3 }) };
     const reads = { read: () => new Promise(() => undefined) };
-    const parts = { transport: this, clock: this.clock, nodes, reads } as unknown as ConstructorParameters<
+    const deps = { transport: this, clock: this.clock, nodes, reads } as unknown as ConstructorParameters<
       typeof ChangeStreams
     >[0];
-    const watcher = new ChangeStreams(parts, { from: '', to: '' }, places, {
+    const watcher = new ChangeStreams(deps, { from: '', to: '' }, positions, {
       changed: (changes) => {
         for (const { key } of changes) this.told.add(key);
       },
       // A starting watcher reads a snapshot.
       begun: () => {
-        if (places === undefined || this.#hasBroken) for (const key of this.acknowledged) this.told.add(key);
+        if (positions === undefined || this.#hasBroken) for (const key of this.acknowledged) this.told.add(key);
         this.#hasBroken = false;
       },
       broken: () => {
@@ -143,13 +143,13 @@ class World implements ChangeTransport {
   #hasBroken = false;
 
   #write(without: string | undefined): void {
-    const homes = NODES.filter((name) => name !== without && !this.#cut.has(name));
-    if (homes.length < 2) return;
+    const replicas = NODES.filter((name) => name !== without && !this.#cut.has(name));
+    if (replicas.length < 2) return;
     this.#writes += 1;
     const key = `key/${this.#writes}`;
-    const accepted = { time: this.#writes, node: homes[0]!, incarnation: '00000000000000aa', sub: 0 };
+    const accepted = { time: this.#writes, node: replicas[0]!, incarnation: '00000000000000aa', sub: 0 };
     const record = { ...emptyRecord(NO_BALLOT), accepted };
-    for (const home of homes) this.#logs.get(home)!.took({ records: [{ key, record }], notes: [] });
+    for (const replica of replicas) this.#logs.get(replica)!.took({ records: [{ key, record }], metadata: [] });
     this.acknowledged.add(key);
   }
 

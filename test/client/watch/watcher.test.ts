@@ -6,7 +6,7 @@ import type { Reply, Request } from '../../../src/core/request.js';
 import type { ChangeListener, ChangeTransport } from '../../../src/ports/changes.js';
 import type { Watcher } from '../../../src/client/watch/watcher.js';
 import { WATCHES_MAX } from '../../../src/client/watch/watches.js';
-import { HALF, opening, settled, world, type Connected } from '../client-fixture.js';
+import { HALF, opening, settled, createFixture, type Connected } from '../client-fixture.js';
 import { errorReply, valueReply } from '../fake-cluster.js';
 
 const KEYS = ['a', 'b', 'c', 'd'];
@@ -30,7 +30,7 @@ class Logs implements ChangeTransport {
 }
 
 async function watching(answer: (key: string) => Reply): Promise<Connected & { readonly logs: Logs }> {
-  const here = world();
+  const here = createFixture();
   const logs = new Logs();
   here.cluster.script = (_, request: Request) => {
     if (request.kind === 'get') return answer(request.key);
@@ -116,7 +116,7 @@ test('close() ends watches, notifies key listeners and refuses new watches', asy
   const here = await watching(() => valueReply(null));
   const next = here.client.watch().next();
   const failure = new Promise<Error>((failed) => {
-    here.client.followKeys({ changed: () => undefined, missed: () => undefined, failed });
+    here.client.subscribeToKeys({ changed: () => undefined, missed: () => undefined, failed });
   });
   await settled(here, here.client.close());
   t.like(await next, { done: true });

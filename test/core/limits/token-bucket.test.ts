@@ -121,8 +121,8 @@ test('no interval is granted more than burst + rate × duration', (t) => {
         let sum = 0;
         for (const { latestMs: untilMs, cost } of taken.slice(first)) {
           sum += cost;
-          const most = options.burst + (options.ratePerSecond * (untilMs - fromMs)) / 1_000;
-          t.true(sum <= most * (1 + 1e-6), `${sum} of ${most}`);
+          const max = options.burst + (options.ratePerSecond * (untilMs - fromMs)) / 1_000;
+          t.true(sum <= max * (1 + 1e-6), `${sum} of ${max}`);
         }
       }
     }),

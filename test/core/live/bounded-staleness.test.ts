@@ -71,7 +71,7 @@ test('the predicted probability of a stale read matches a direct simulation', (t
 test('random sampling of delays agrees with enumerating all combinations', (t) => {
   const { unit } = seeded(11);
   const book = new PeerLatencySamples(unit);
-  const homes = ['n1', 'n2'];
+  const replicas = ['n1', 'n2'];
   const delay = (node: string, time: number): NodeDelay => ({ node, there: time, back: 0 });
   const [arrivals, asked] = [
     [1, 5, 9],
@@ -80,7 +80,7 @@ test('random sampling of delays agrees with enumerating all combinations', (t) =
   // The writer, n2, has its own write immediately.
   for (const time of arrivals) book.addWrite('n2', { required: 1, delays: [delay('n1', time), delay('n2', 0)] });
   for (const time of asked) book.addRead([delay('n1', 0), delay('n2', time)]);
-  const model = book.model('n2', homes, 0)!;
+  const model = book.model('n2', replicas, 0)!;
   // A read at ONE on n1 misses a write that is still in flight.
   for (const [ms, share] of [
     [0, 1],
@@ -172,11 +172,11 @@ function samplesWithWriteDelay(ms: number) {
     counter.draws += 1;
     return 0;
   });
-  const homes = ['n1', 'n2', 'n3'];
-  const delays = homes.map((node) => ({ node, there: node === 'n2' ? 0 : ms, back: 0 }));
+  const replicas = ['n1', 'n2', 'n3'];
+  const delays = replicas.map((node) => ({ node, there: node === 'n2' ? 0 : ms, back: 0 }));
   samples.addWrite('n2', { required: 1, delays });
-  samples.addRead(homes.map((node) => ({ node, there: 0, back: 0 })));
-  const chance = (msAgo: number, order = homes) => samples.staleChance('ONE', { writer: 'n2', msAgo }, order, 0);
+  samples.addRead(replicas.map((node) => ({ node, there: 0, back: 0 })));
+  const chance = (msAgo: number, order = replicas) => samples.staleChance('ONE', { writer: 'n2', msAgo }, order, 0);
   return { counter, chance };
 }
 

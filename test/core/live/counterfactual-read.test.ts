@@ -15,7 +15,7 @@ function held(ballot: Ballot): HeldVersion {
 function startRead(): CounterfactualRead {
   return new CounterfactualRead({
     self: 'n1',
-    homes: ['n1', 'n2', 'n3'],
+    replicas: ['n1', 'n2', 'n3'],
     begunAt: NOW,
   });
 }

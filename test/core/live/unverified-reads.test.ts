@@ -7,18 +7,18 @@ import type { LiveSample } from '../../../src/core/live/live-sample.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import { sampleOf } from '../../adapters/grpc/admin/fake-live.js';
 
-const HOMES = ['n1', 'n2', 'n3'];
+const REPLICAS = ['n1', 'n2', 'n3'];
 const CUT = [{ peer: 'n3', state: 'dead', queuedBytes: 0 }] as const;
 const HELD = { accepted: NO_VERSION, version: NO_VERSION, weak: false, isAbsent: true };
 
 function logWithRepliesFrom(nodes: readonly string[]): CounterfactualLog {
   const actual = { level: 'ONE', begunAt: 0, held: HELD } as const;
-  const read = new CounterfactualRead({ self: 'n1', homes: HOMES, begunAt: 0 });
+  const read = new CounterfactualRead({ self: 'n1', replicas: REPLICAS, begunAt: 0 });
   for (const node of nodes) read.onHeld(node, HELD, 1);
   const log = new CounterfactualLog(() => 0.5);
   log.addRead(
     read.observe(actual),
-    HOMES.map((node) => ({ node, there: 1, back: 1 })),
+    REPLICAS.map((node) => ({ node, there: 1, back: 1 })),
     0,
   );
   return log;
@@ -31,7 +31,7 @@ function merged(...samples: readonly Partial<LiveSample>[]) {
 }
 
 test('staleness is known if every replica replied', (t) => {
-  const { counterfactual, staleness } = merged(logWithRepliesFrom(HOMES).sample(1, 0));
+  const { counterfactual, staleness } = merged(logWithRepliesFrom(REPLICAS).sample(1, 0));
   t.is(counterfactual.levels[0]!.reads.staleShare, 0);
   t.like(staleness[0], { predicted: 0, measured: 0 });
 });
@@ -46,13 +46,13 @@ test('a node reports neither a stale share nor a prediction while a replica does
 });
 
 test('one isolated node makes the staleness of the cluster unknown', (t) => {
-  const live = merged(logWithRepliesFrom(HOMES).sample(1, 0), logWithRepliesFrom(['n1']).sample(1, 0));
+  const live = merged(logWithRepliesFrom(REPLICAS).sample(1, 0), logWithRepliesFrom(['n1']).sample(1, 0));
   t.is(live.counterfactual.levels[0]!.reads.staleShare, undefined);
   t.is(live.staleness[0]!.predicted, undefined);
 });
 
 test('samples from before a partition do not describe staleness during it', (t) => {
-  const live = merged({ ...logWithRepliesFrom(HOMES).sample(1, 0), links: CUT });
+  const live = merged({ ...logWithRepliesFrom(REPLICAS).sample(1, 0), links: CUT });
   t.is(live.counterfactual.levels[0]!.reads.staleShare, undefined);
 });
 

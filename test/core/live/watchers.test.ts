@@ -11,8 +11,8 @@ function watching() {
     onSample: () => (state.told += 1),
     onEnd: (notice) => state.notices.push(notice),
   });
-  const tell = (): void => watchers.broadcast({} as LiveSample);
-  return { watchers, state, tell };
+  const notify = (): void => watchers.broadcast({} as LiveSample);
+  return { watchers, state, tell: notify };
 }
 
 test('a slow subscriber skips samples and is eventually dropped', (t) => {

@@ -39,7 +39,7 @@ function advanced(t: ExecutionContext, layout: Layout): Layout {
   if (next.move?.isSettling !== true) return next;
   const ring = new Ring(next);
   const wrong = ring.arcs.filter(
-    ({ homes, learners }) => learners.length > 1 || homes.filter((id) => !ring.isMember(id)).length > 1,
+    ({ replicas, learners }) => learners.length > 1 || replicas.filter((id) => !ring.isMember(id)).length > 1,
   );
   t.deepEqual(wrong, []);
   return next;
@@ -58,13 +58,13 @@ function assertPlacement(t: ExecutionContext, layout: Layout): void {
   const about = JSON.stringify({ zones, replicas: layout.replicas });
   const sizes = [...new Set(Object.values(zones))].map((zone) => ring.nodes.filter((id) => zones[id] === zone).length);
   const isEven = new Set(sizes).size === 1;
-  const sets = ring.callersHomes;
+  const sets = ring.userReplicaSets;
   t.true(
-    sets.every((homes) => new Set(homes.filter((id) => ring.isMember(id))).size === ring.replicas),
+    sets.every((replicas) => new Set(replicas.filter((id) => ring.isMember(id))).size === ring.replicas),
     about,
   );
   const crowding = Math.max(
-    ...sets.flatMap((homes) => homes.map((a) => homes.filter((b) => zones[a] === zones[b]).length)),
+    ...sets.flatMap((replicas) => replicas.map((a) => replicas.filter((b) => zones[a] === zones[b]).length)),
   );
   if (isEven || sizes.length >= ring.replicas) t.is(crowding, Math.ceil(ring.replicas / sizes.length), about);
   const fair = ring.replicas / ring.nodes.length;
@@ -81,7 +81,7 @@ function assertPlacement(t: ExecutionContext, layout: Layout): void {
 function copied(from: Layout, to: Layout): number {
   const [before, after] = [new Ring(from), new Ring(to)];
   return (
-    KEYS.flatMap((key) => after.homeReplicas(key).filter((id) => !before.homeReplicas(key).includes(id))).length /
+    KEYS.flatMap((key) => after.replicasOf(key).filter((id) => !before.replicasOf(key).includes(id))).length /
     KEYS.length
   );
 }
@@ -89,7 +89,7 @@ function copied(from: Layout, to: Layout): number {
 test('a cluster without zones has the replicas and fallbacks of release fd80d53', (t) => {
   const digests = [1, 3, 5, 9, 30].map((count) => {
     const ring = new Ring(plain(count));
-    return hashText(JSON.stringify(KEYS.map((key) => [ring.homeReplicas(key), ring.fallbacks(key, () => true, 2)])));
+    return hashText(JSON.stringify(KEYS.map((key) => [ring.replicasOf(key), ring.fallbacks(key, () => true, 2)])));
   });
   t.deepEqual(digests, [306492885, 3449333628, 2476464436, 240734015, 1762928752]);
 });

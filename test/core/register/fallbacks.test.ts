@@ -7,7 +7,7 @@ const everyone = (): boolean => true;
 
 test('fallback nodes are the next nodes on the ring after the replicas', (t) => {
   const [three, five] = [3, 5].map((replicas) => new Ring({ nodes: names(7), replicas })) as [Ring, Ring];
-  for (const key of keys) t.deepEqual(three.fallbacks(key, everyone, 2), five.homeReplicas(key).slice(3), key);
+  for (const key of keys) t.deepEqual(three.fallbacks(key, everyone, 2), five.replicasOf(key).slice(3), key);
 });
 
 test('unreachable nodes are skipped as fallbacks', (t) => {

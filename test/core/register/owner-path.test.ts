@@ -1,6 +1,6 @@
 import test from 'ava';
 import { BALLOT_SUB_MAX, compareBallots, NO_BALLOT, sameBallot, successor } from '../../../src/core/register/ballot.js';
-import { follow, ownerBallot, type FollowContext } from '../../../src/core/register/owner-path.js';
+import { applyOwnerWrite, ownerBallot, type OwnerWriteContext } from '../../../src/core/register/owner-path.js';
 import { accept, emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { sameState } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
@@ -10,7 +10,7 @@ import { afterPut, OTHER, recordOf, SELF } from './proposers.js';
 
 const P = ballotAt(100);
 const HELD = recordOf(P, afterPut(P, 'v'));
-const context: FollowContext = { now: 900, windowSize: 4, lifetime: 1_000 };
+const context: OwnerWriteContext = { now: 900, windowSize: 4, lifetime: 1_000 };
 const put = putOperation(300, 'w');
 const own = { self: SELF, operation: put };
 
@@ -51,17 +51,17 @@ test('a write that may fall back to last-writer-wins never commits under a ballo
 });
 
 test('the single-round write path declines duplicates, outdated operations and writes blocked by a promise', (t) => {
-  const once = follow(HELD, put, context)!;
+  const once = applyOwnerWrite(HELD, put, context)!;
   t.like(once.outcome, { kind: 'applied', existed: true, replayed: false });
   t.is(text(once.record.state.value), 'w');
   t.like(once.record.state, { owner: SELF, version: versionOf(successor(P), 0) });
-  t.is(follow(once.record, put, context), undefined, 'duplicate operation');
-  t.is(follow(HELD, putOperation(0, 'old'), context), undefined, 'older than the window');
-  t.is(follow({ ...HELD, promised: ballotAt(101) }, put, context), undefined, 'blocked by a promise');
+  t.is(applyOwnerWrite(once.record, put, context), undefined, 'duplicate operation');
+  t.is(applyOwnerWrite(HELD, putOperation(0, 'old'), context), undefined, 'older than the window');
+  t.is(applyOwnerWrite({ ...HELD, promised: ballotAt(101) }, put, context), undefined, 'blocked by a promise');
 });
 
 test('the single-round write path records a failed condition, so that a retry fails too', (t) => {
-  const failed = follow(HELD, putOperation(300, 'w', { expect: 'absent' }), context)!;
+  const failed = applyOwnerWrite(HELD, putOperation(300, 'w', { expect: 'absent' }), context)!;
   t.is(failed.outcome.kind, 'mismatch');
   t.is(text(failed.record.state.value), 'v');
   t.is(failed.record.state.window.size, HELD.state!.window.size + 1);
@@ -86,11 +86,11 @@ test('applying the operation and accepting the full state produce the same recor
                 ...(what === 'short-lived' && { ttlMs: 1 }),
               });
         const at = { ...context, now };
-        const made = follow(owner, op, at);
-        t.is(follow(peer, op, at) === undefined, made === undefined);
+        const made = applyOwnerWrite(owner, op, at);
+        t.is(applyOwnerWrite(peer, op, at) === undefined, made === undefined);
         if (made === undefined) continue;
         t.true(compareBallots(made.record.accepted, owner.accepted) > 0);
-        peer = follow(peer, op, at)!.record;
+        peer = applyOwnerWrite(peer, op, at)!.record;
         const brought = accept(sent, made.record.accepted, made.record.state, { now: 1, clockBound: 1, floor: P });
         if (brought.kind === 'changed') sent = brought.record;
         owner = made.record;

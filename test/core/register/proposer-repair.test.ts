@@ -35,7 +35,7 @@ test("a state offered by repair is ignored unless it is newer than the replicas'
 });
 
 test('a repair waits for the promise of the replica whose record it repairs', (t) => {
-  const proposer = newProposer([], { mustHear: 'n3' });
+  const proposer = newProposer([], { requiredReplica: 'n3' });
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n1', promise(P, afterPut(P, 'v')), 900);
   t.is(proposer.onReply(proposer.attempt, 'n2', promise(P, afterPut(P, 'v')), 900), undefined);
@@ -45,7 +45,7 @@ test('a repair waits for the promise of the replica whose record it repairs', (t
 });
 
 test('a repair round is retried if the replica being repaired rejects it', (t) => {
-  const proposer = newProposer([], { mustHear: 'n3' });
+  const proposer = newProposer([], { requiredReplica: 'n3' });
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n1', promise(P, afterPut(P, 'v')), 900);
   proposer.onReply(proposer.attempt, 'n2', promise(P, afterPut(P, 'v')), 900);

@@ -152,7 +152,7 @@ export class PartitionModel {
     this.#accepts.set(name, (this.#accepts.get(name) ?? new Set()).add(replica));
     if (before.state === null || compareBallots(highest(result.record), before.accepted) <= 0) return;
     const loser = { ballot: before.accepted, state: before.state };
-    const fate = classifyOverwrite(loser, winner, { settledUntil: 0, base, isLive: false });
-    this.#events.push({ loser, winner, fate });
+    const verdict = classifyOverwrite(loser, winner, { settledUntil: 0, base, isLive: false });
+    this.#events.push({ loser, winner, fate: verdict });
   }
 }

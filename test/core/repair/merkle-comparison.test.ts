@@ -13,7 +13,7 @@ import { leafAt, leafHashOf } from '../../../src/core/repair/merkle-tree.js';
 import { ballotAt } from '../register/operations.js';
 import { fc } from '../../property-testing.js';
 
-const HOMES = ['n1', 'n2', 'n3'];
+const REPLICAS = ['n1', 'n2', 'n3'];
 
 class Side {
   readonly forest: MerkleForest;
@@ -21,12 +21,12 @@ class Side {
 
   constructor(self: string) {
     this.forest = new MerkleForest(self);
-    this.forest.setArcs([arcOf(HOMES)]);
+    this.forest.setArcs([arcOf(REPLICAS)]);
     this.forest.scanEnded();
   }
 
-  write(key: string, accepted: Ballot, homes: readonly string[] = HOMES): void {
-    this.forest.wrote(key, arcOf(homes), this.records.get(key) ?? NO_BALLOT, accepted);
+  write(key: string, accepted: Ballot, replicas: readonly string[] = REPLICAS): void {
+    this.forest.wrote(key, arcOf(replicas), this.records.get(key) ?? NO_BALLOT, accepted);
     this.records.set(key, accepted);
   }
 
@@ -171,9 +171,9 @@ test('the number of leaves per list request adapts to the key density', (t) => {
 test('each shared tree is compared, and one exchange tells which of them differ', (t) => {
   const lists = [['n1', 'n2', 'n3'], ['n1', 'n2', 'n4'], ['n1', 'n3', 'n4']]; // oxfmt-ignore
   const [ours, theirs] = [new Side('n1'), new Side('n2')];
-  lists.forEach((homes, index) => {
-    ours.write(`k${index}`, ballotAt(1), homes);
-    if (homes.includes('n2')) theirs.write(`k${index}`, ballotAt(1), homes);
+  lists.forEach((replicas, index) => {
+    ours.write(`k${index}`, ballotAt(1), replicas);
+    if (replicas.includes('n2')) theirs.write(`k${index}`, ballotAt(1), replicas);
   });
   ours.write('k1', ballotAt(2), lists[1]);
   const { push, digestsCompared } = compare(ours, theirs, 'n2');

@@ -9,14 +9,14 @@ import { arcOf } from '../arcs.js';
 import { ballotAt } from '../register/operations.js';
 import { fc } from '../../property-testing.js';
 
-const HOMES = arcOf(['n1', 'n2', 'n3']);
-const { group: GROUP } = HOMES;
+const REPLICAS = arcOf(['n1', 'n2', 'n3']);
+const { group: GROUP } = REPLICAS;
 
 function complete(records: Iterable<readonly [string, Ballot]>): MerkleForest {
   const forest = new MerkleForest('n1');
-  forest.setArcs([HOMES]);
+  forest.setArcs([REPLICAS]);
   forest.scanEnded();
-  for (const [key, accepted] of records) forest.wrote(key, HOMES, NO_BALLOT, accepted);
+  for (const [key, accepted] of records) forest.wrote(key, REPLICAS, NO_BALLOT, accepted);
   return forest;
 }
 
@@ -31,20 +31,20 @@ test('a startup scan with concurrent writes adds every key once, with its newest
     fc.property(fc.dictionary(fc.constantFrom(...KEYS), crowdedBallot), fc.array(anyStep), (stored, steps) => {
       const records = new Map<string, Ballot>(Object.entries(stored));
       const forest = new MerkleForest('n1');
-      forest.setArcs([HOMES]);
+      forest.setArcs([REPLICAS]);
       let scanned = '';
       const scan = (): boolean => {
         const next = [...records.keys()].sort(compareKeys).find((key) => compareKeys(key, scanned) > 0);
         if (next === undefined) return false;
         scanned = next;
-        forest.scanned(next, HOMES, records.get(next)!);
+        forest.scanned(next, REPLICAS, records.get(next)!);
         return true;
       };
       for (const step of steps) {
         if (step === 'scan') scan();
         else {
           const [key, after] = step;
-          forest.wrote(key, HOMES, records.get(key) ?? NO_BALLOT, after);
+          forest.wrote(key, REPLICAS, records.get(key) ?? NO_BALLOT, after);
           if (after === NO_BALLOT) records.delete(key);
           else records.set(key, after);
         }
@@ -62,7 +62,7 @@ test('a startup scan with concurrent writes adds every key once, with its newest
 
 test('no digests are returned while the trees are being built', (t) => {
   const forest = new MerkleForest('n1');
-  forest.wrote('a', HOMES, NO_BALLOT, ballotAt(1));
+  forest.wrote('a', REPLICAS, NO_BALLOT, ballotAt(1));
   t.is(forest.answer({ kind: 'roots', groups: [GROUP] }), undefined);
   forest.scanEnded();
   t.deepEqual(forest.answer({ kind: 'roots', groups: [GROUP] }), forest.tree(GROUP)!.root());
@@ -78,7 +78,7 @@ test('keys that the node does not replicate are in none of its trees', (t) => {
 test('Merkle trees ignore replica order, and are shared only with peers in the same replica set', (t) => {
   const forest = complete([]);
   const lists = [['n1', 'n2', 'n3'], ['n3', 'n1', 'n2'], ['n1', 'n3', 'n4']]; // oxfmt-ignore
-  for (const [index, homes] of lists.entries()) forest.wrote(`k${index}`, arcOf(homes), NO_BALLOT, ballotAt(1));
+  for (const [index, replicas] of lists.entries()) forest.wrote(`k${index}`, arcOf(replicas), NO_BALLOT, ballotAt(1));
   t.deepEqual(forest.groupsOf(sharedBy('n1', 'n2')), ['n1 n2 n3']);
   t.deepEqual(forest.groupsOf(sharedBy('n1', 'n3')), ['n1 n2 n3', 'n1 n3 n4']);
   const both = new MerkleTree();
@@ -88,7 +88,7 @@ test('Merkle trees ignore replica order, and are shared only with peers in the s
 
 test('no digests are returned for unknown trees or out-of-range indexes', (t) => {
   const forest = complete([]);
-  forest.setArcs([HOMES]);
+  forest.setArcs([REPLICAS]);
   t.deepEqual(forest.answer({ kind: 'roots', groups: [GROUP] }), new Uint32Array(2));
   t.deepEqual(forest.answer({ kind: 'children', group: GROUP, level: 0, nodes: [0] }), new Uint32Array(32));
   t.is(forest.answer({ kind: 'children', group: GROUP, level: 9, nodes: [0] }), undefined);
@@ -123,7 +123,7 @@ test('Merkle trees merged after a rebalance equal rebuilt ones, and unexpected r
 
 test('a learner has a tree for its incoming keys and keeps it as a voter', (t) => {
   const forest = new MerkleForest('n4');
-  const moving = { homes: ['n1', 'n2', 'n3 (leaving)'], learners: ['n4'], group: 'n1 n2 n3 > n1 n2 n4' };
+  const moving = { replicas: ['n1', 'n2', 'n3 (leaving)'], learners: ['n4'], group: 'n1 n2 n3 > n1 n2 n4' };
   forest.setArcs([moving]);
   forest.scanEnded();
   forest.wrote('a', moving, NO_BALLOT, ballotAt(1));
@@ -133,7 +133,7 @@ test('a learner has a tree for its incoming keys and keeps it as a voter', (t) =
     forest.groupsOf(({ learners }) => learners.includes('n4')),
     [moving.group],
   );
-  forest.setArcs([{ ...moving, homes: ['n1', 'n2', 'n4'], learners: [] }]);
+  forest.setArcs([{ ...moving, replicas: ['n1', 'n2', 'n4'], learners: [] }]);
   t.deepEqual(forest.tree(moving.group)!.root(), root);
   forest.setArcs([arcOf(['n1', 'n2', 'n3'])]);
   t.is(forest.tree(moving.group), undefined);

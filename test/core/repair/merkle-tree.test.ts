@@ -87,7 +87,7 @@ test('keys spread evenly over the leaves even with a common prefix', (t) => {
   const keys = 200_000;
   for (let i = 0; i < keys; i += 1) leaves[leafAt(leafHashOf(`user:profile:${i}`))]! += 1;
   // With a Poisson mean of 3 keys per leaf, about 1 leaf in 20 is empty and none has more than 20 keys.
-  t.true(leaves.reduce((most, count) => Math.max(most, count), 0) < 20);
+  t.true(leaves.reduce((max, count) => Math.max(max, count), 0) < 20);
   const empty = leaves.reduce((count, keysOfLeaf) => count + (keysOfLeaf === 0 ? 1 : 0), 0) / LEAVES;
   t.true(empty > 0.03 && empty < 0.07, `${empty}`);
 });

@@ -12,7 +12,7 @@ const signature = 'signature';
 
 function merged(key: string, status: MergedRow['status'], holding = 3): MergedRow {
   const row = { key, accepted: ballotAt(1), status: 'deleted', content: null } as const;
-  return { row, homes: [], status, content: null, holding, answered: 3 };
+  return { row, replicas: [], status, content: null, holding, answered: 3 };
 }
 
 function learnt(rows: readonly MergedRow[]): DeletedSpans {

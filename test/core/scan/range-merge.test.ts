@@ -11,7 +11,7 @@ const NODES = ['n1', 'n2', 'n3', 'n4'];
 const KEYS = ['a', 'a\0', 'b', '\uffff', '😀'];
 const CONTENTS = [0, 1, 2, 3].map((time) => stateOf({ value: Uint8Array.of(time) }));
 
-const homesOf = (key: string): string[] => NODES.filter((_, index) => index !== KEYS.indexOf(key) % 4).reverse();
+const replicasOf = (key: string): string[] => NODES.filter((_, index) => index !== KEYS.indexOf(key) % 4).reverse();
 
 /** Ballot 2 is a tombstone; the others have a value. */
 function rowOf(key: string, time: number, isExpired = false, sends = false): RangeRow {
@@ -38,21 +38,21 @@ test('merged listings match a key-by-key model', (t) => {
       }));
       const common = Math.min(...drawn.map(({ examined }) => examined));
       const rows = order.slice(0, common).flatMap((key) => {
-        const homes = homesOf(key);
-        const asked = listings.filter(({ node }) => homes.includes(node));
+        const replicas = replicasOf(key);
+        const asked = listings.filter(({ node }) => replicas.includes(node));
         const found = asked.flatMap((one) => one.rows.filter((row) => row.key === key).map((row) => ({ ...one, row })));
         const highest = Math.max(...found.map(({ row }) => row.accepted.time));
         const best = found.filter(({ row }) => row.accepted.time === highest);
         if (best.length === 0) return [];
         const mask = (nodes: typeof asked): number =>
-          nodes.reduce((sum, { node }) => sum + 2 ** homes.indexOf(node), 0);
+          nodes.reduce((sum, { node }) => sum + 2 ** replicas.indexOf(node), 0);
         const { row } = best[0]!;
         const agrees = best.length >= requiredReplicas(level, 3) && best.every((one) => one.row.status === row.status);
         const content = best.find((one) => one.row.content !== null)?.row.content ?? null;
         const status = agrees ? row.status : 'differs';
-        return [{ row, homes, status, content, holding: mask(best), answered: mask(asked) }];
+        return [{ row, replicas, status, content, holding: mask(best), answered: mask(asked) }];
       });
-      const merged = mergeListings(listings, { range: { from: '', to: '', reverse }, level, homesOf });
+      const merged = mergeListings(listings, { range: { from: '', to: '', reverse }, level, replicasOf });
       t.deepEqual<unknown, unknown>(merged, { rows, through: order[common - 1] ?? null });
     }),
     { numRuns: 500 },
@@ -81,7 +81,7 @@ test('listings that share their rows merge like listings with copies of them', (
   const rows = KEYS.map((key, at) => rowOf(key, 1 + (at % 3), at === 3, at < 2));
   for (const level of ['ONE', 'QUORUM', 'ALL'] as const) {
     for (let count = 2; count <= NODES.length; count += 1) {
-      const rules = { range: { from: '', to: '', reverse: false }, level, homesOf };
+      const rules = { range: { from: '', to: '', reverse: false }, level, replicasOf };
       const shared = NODES.slice(0, count).map((node) => ({ node, rows, through: node === 'n4' ? 'b' : null }));
       const copied = shared.map((listing) => ({ ...listing, rows: [...rows] }));
       t.deepEqual(mergeListings(shared, rules), mergeListings(copied, rules));

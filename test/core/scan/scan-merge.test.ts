@@ -11,7 +11,7 @@ const NODES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const ring = new Ring({ nodes: NODES, replicas: 3 });
 const KEYS = ['a', 'b', 'ba', 'c', 'd\uffff', 'd\u{10000}', 'é', '\ud7ff', '\ue000', '\u{1f600}', 'z', 'zz'];
 const EVERYTHING: KeyRange = { from: '', to: '', reverse: false };
-const HOMES = ['n1', 'n2', 'n3'];
+const REPLICAS = ['n1', 'n2', 'n3'];
 
 interface Held {
   readonly ballot: Ballot;
@@ -32,8 +32,8 @@ class Replicas {
     const records = this.#held.get(node)!;
     if (held.ballot.time <= (records.get(key)?.ballot.time ?? 0)) return;
     records.set(key, held);
-    const copies = ring.homeReplicas(key).filter((home) => {
-      const other = this.#held.get(home)!.get(key);
+    const copies = ring.replicasOf(key).filter((replica) => {
+      const other = this.#held.get(replica)!.get(key);
       return other?.hasValue === false && other.ballot.time === held.ballot.time;
     });
     if (copies.length >= majority(3)) this.deleted.add(key);
@@ -51,11 +51,11 @@ class Replicas {
 }
 
 type Step =
-  | { readonly kind: 'write'; readonly key: string; readonly homes: readonly number[]; readonly hasValue: boolean }
+  | { readonly kind: 'write'; readonly key: string; readonly replicas: readonly number[]; readonly hasValue: boolean }
   | { readonly kind: 'take'; readonly count: number }
   | { readonly kind: 'newPage' };
 
-const homes = fc.uniqueArray(fc.nat({ max: 2 }), { minLength: 1, maxLength: 3 });
+const replicaIds = fc.uniqueArray(fc.nat({ max: 2 }), { minLength: 1, maxLength: 3 });
 const steps = fc.array(
   fc.oneof(
     {
@@ -63,7 +63,7 @@ const steps = fc.array(
       arbitrary: fc.record({
         kind: fc.constant('write' as const),
         key: fc.constantFrom(...KEYS),
-        homes,
+        replicas: replicaIds,
         hasValue: fc.boolean(),
       }),
     },
@@ -91,12 +91,12 @@ function walk(plan: readonly Step[], range: KeyRange, limits: readonly number[],
   KEYS.forEach((key, index) =>
     write(
       key,
-      ring.homeReplicas(key).filter((_, at) => at !== index % 3),
+      ring.replicasOf(key).filter((_, at) => at !== index % 3),
       true,
     ),
   );
   let asked = 0;
-  let merge = new ScanMerge(NODES, range, (key) => ring.homeReplicas(key));
+  let merge = new ScanMerge(NODES, range, (key) => ring.replicasOf(key));
   let rest = range;
   if (lost !== undefined) merge.lose(lost);
   const feedOne = (): void => {
@@ -121,13 +121,13 @@ function walk(plan: readonly Step[], range: KeyRange, limits: readonly number[],
     if (step.kind === 'write')
       write(
         step.key,
-        step.homes.map((at) => ring.homeReplicas(step.key)[at]!),
+        step.replicas.map((at) => ring.replicasOf(step.key)[at]!),
         step.hasValue,
       );
     else if (step.kind === 'take') take(step.count);
     else if (merge.through !== undefined) {
       rest = restAfter(range, merge.through);
-      merge = new ScanMerge(NODES, rest, (key) => ring.homeReplicas(key));
+      merge = new ScanMerge(NODES, rest, (key) => ring.replicasOf(key));
       if (lost !== undefined) merge.lose(lost);
     }
   }
@@ -161,7 +161,7 @@ test('a scan finds every undeleted key once and in order, despite writes and a n
 });
 
 function merged(pages: Readonly<Record<string, KeyPage>>, lost: readonly string[] = []): ScanMerge {
-  const merge = new ScanMerge(HOMES, EVERYTHING, () => HOMES);
+  const merge = new ScanMerge(REPLICAS, EVERYTHING, () => REPLICAS);
   for (const [node, page] of Object.entries(pages)) merge.add(node, page);
   for (const node of lost) merge.lose(node);
   return merge;
@@ -185,15 +185,18 @@ test('a key is skipped only if a majority holds the same tombstone', (t) => {
     { n2: page([]), n3: page([]) },
     { n2: page(['k']), n3: page([], [['k', 5]]) },
   ]) {
-    t.deepEqual(merged({ n1: page([], [['k', 5]]), ...others }).next(), { key: 'k', sure: false });
+    t.deepEqual(merged({ n1: page([], [['k', 5]]), ...others }).next(), { key: 'k', isConfirmed: false });
   }
-  t.deepEqual(merged({ n1: page([], [['k', 5]]), n2: page([]) }, ['n3']).next(), { key: 'k', sure: false });
+  t.deepEqual(merged({ n1: page([], [['k', 5]]), n2: page([]) }, ['n3']).next(), { key: 'k', isConfirmed: false });
 });
 
 test('a key is certain to exist if a majority has a value and no replica has a tombstone', (t) => {
-  t.deepEqual(merged({ n1: page(['k']), n2: page(['k']), n3: page([]) }).next(), { key: 'k', sure: true });
-  t.deepEqual(merged({ n1: page(['k']), n2: page([]), n3: page([]) }).next(), { key: 'k', sure: false });
-  t.deepEqual(merged({ n1: page(['k']), n2: page(['k']), n3: page([], [['k', 1]]) }).next(), { key: 'k', sure: false });
+  t.deepEqual(merged({ n1: page(['k']), n2: page(['k']), n3: page([]) }).next(), { key: 'k', isConfirmed: true });
+  t.deepEqual(merged({ n1: page(['k']), n2: page([]), n3: page([]) }).next(), { key: 'k', isConfirmed: false });
+  t.deepEqual(merged({ n1: page(['k']), n2: page(['k']), n3: page([], [['k', 1]]) }).next(), {
+    key: 'k',
+    isConfirmed: false,
+  });
 });
 
 test("the merge never advances beyond the slowest replica's listing", (t) => {
@@ -223,7 +226,7 @@ test('an empty page still advances the scan position', (t) => {
 
 test('scan coverage depends on the level and each replica set, not on the node count', (t) => {
   const lost = (...nodes: string[]): ReadonlySet<string> => new Set(nodes);
-  const sets = [HOMES, ['n2', 'n3', 'n4'], ['n4', 'n5', 'n6']];
+  const sets = [REPLICAS, ['n2', 'n3', 'n4'], ['n4', 'n5', 'n6']];
   t.is(uncovered(sets, lost(), 'ALL'), undefined);
   t.is(uncovered(sets, lost('n1'), 'ALL'), sets[0]);
   t.is(uncovered(sets, lost('n1', 'n5'), 'QUORUM'), undefined, 'two nodes failed, but they share no key');

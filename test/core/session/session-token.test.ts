@@ -10,7 +10,7 @@ import { ballots } from '../../adapters/arbitrary-records.js';
 import { ballotAt } from '../register/operations.js';
 import { fc } from '../../property-testing.js';
 
-const standings: fc.Arbitrary<SeenKeyState> = fc
+const seenStates: fc.Arbitrary<SeenKeyState> = fc
   .tuple(ballots, ballots, fc.boolean())
   .chain(([accepted, other, absent]) =>
     fc.constantFrom(
@@ -20,7 +20,7 @@ const standings: fc.Arbitrary<SeenKeyState> = fc
     ),
   );
 const tokens = fc
-  .array(fc.tuple(fc.string({ minLength: 1, maxLength: 20 }).map(hashOfKey), standings), { maxLength: 30 })
+  .array(fc.tuple(fc.string({ minLength: 1, maxLength: 20 }).map(hashOfKey), seenStates), { maxLength: 30 })
   .map((entries) => new Map(entries));
 
 test('a session token round-trips', (t) => {

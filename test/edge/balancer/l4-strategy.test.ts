@@ -7,9 +7,9 @@ import {
 } from '../../../src/edge/balancer/l4-strategy.js';
 import { fc } from '../../property-testing.js';
 
-const node = (place: number, connections = 0): L4Candidate => ({ name: `n${place + 1}`, place, connections });
+const node = (index: number, connections = 0): L4Candidate => ({ name: `n${index + 1}`, index, connections });
 const draw = (given: Partial<L4PickContext> = {}): L4PickContext => ({
-  lastPlace: -1,
+  lastIndex: -1,
   source: 'a',
   random: () => 0,
   ...given,
@@ -19,23 +19,23 @@ const draw = (given: Partial<L4PickContext> = {}): L4PickContext => ({
 const candidates = fc
   .uniqueArray(fc.nat(20), { minLength: 1, maxLength: 8 })
   .chain((places) =>
-    fc.tuple(...places.sort((a, b) => a - b).map((place) => fc.nat(5).map((connections) => node(place, connections)))),
+    fc.tuple(...places.sort((a, b) => a - b).map((index) => fc.nat(5).map((connections) => node(index, connections)))),
   );
 const draws = fc.record({
-  lastPlace: fc.integer({ min: -1, max: 20 }),
+  lastIndex: fc.integer({ min: -1, max: 20 }),
   source: fc.string(),
   random: fc.infiniteStream(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true })),
 });
 const drawOf = ({
-  lastPlace,
+  lastIndex,
   source,
   random,
 }: {
-  lastPlace: number;
+  lastIndex: number;
   source: string;
   random: Iterator<number>;
 }): L4PickContext => ({
-  lastPlace,
+  lastIndex,
   source,
   random: () => random.next().value as number,
 });
@@ -61,8 +61,8 @@ test('least-connections always picks a node with the fewest connections', (t) =>
 test('power-of-two never picks the single busiest node', (t) => {
   fc.assert(
     fc.property(candidates, draws, (all, one) => {
-      const most = Math.max(...all.map(({ connections }) => connections));
-      const holders = all.filter(({ connections }) => connections === most);
+      const max = Math.max(...all.map(({ connections }) => connections));
+      const holders = all.filter(({ connections }) => connections === max);
       fc.pre(all.length > 1 && holders.length === 1);
       return pickNode('power-of-two', all, drawOf(one)) !== holders[0];
     }),
@@ -72,7 +72,7 @@ test('power-of-two never picks the single busiest node', (t) => {
 
 test('power-of-two can pick any node', (t) => {
   const all = [node(0), node(1), node(2)];
-  const picked = [0, 0.4, 0.9].map((at) => pickNode('power-of-two', all, draw({ random: () => at }))!.place);
+  const picked = [0, 0.4, 0.9].map((at) => pickNode('power-of-two', all, draw({ random: () => at }))!.index);
   t.deepEqual(picked, [0, 1, 2]);
 });
 
@@ -81,11 +81,11 @@ for (const strategy of ['least-connections', 'round-robin'] as const) {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 8 }), fc.integer({ min: 1, max: 5 }), (count, rounds) => {
         const given = new Array<number>(count).fill(0);
-        let lastPlace = -1;
+        let lastIndex = -1;
         for (let turn = 0; turn < count * rounds; turn += 1) {
-          const all = given.map((connections, place) => node(place, connections));
-          lastPlace = pickNode(strategy, all, draw({ lastPlace }))!.place;
-          given[lastPlace]! += 1;
+          const all = given.map((connections, index) => node(index, connections));
+          lastIndex = pickNode(strategy, all, draw({ lastIndex }))!.index;
+          given[lastIndex]! += 1;
         }
         return given.every((connections) => connections === rounds);
       }),
@@ -96,9 +96,9 @@ for (const strategy of ['least-connections', 'round-robin'] as const) {
 
 test('round-robin skips nodes that are down', (t) => {
   const all = [node(0), node(2)];
-  t.is(pickNode('round-robin', all, draw({ lastPlace: 0 }))!.place, 2);
-  t.is(pickNode('round-robin', all, draw({ lastPlace: 1 }))!.place, 2);
-  t.is(pickNode('round-robin', all, draw({ lastPlace: 2 }))!.place, 0);
+  t.is(pickNode('round-robin', all, draw({ lastIndex: 0 }))!.index, 2);
+  t.is(pickNode('round-robin', all, draw({ lastIndex: 1 }))!.index, 2);
+  t.is(pickNode('round-robin', all, draw({ lastIndex: 2 }))!.index, 0);
 });
 
 test('source-hash keeps each client on one node, and removing a node moves only the clients of that node', (t) => {
@@ -119,7 +119,7 @@ test('source-hash spreads hosts over the nodes', (t) => {
   const all = [node(0), node(1), node(2)];
   const counts = [0, 0, 0];
   for (let host = 0; host < 300; host += 1) {
-    counts[pickNode('source-hash', all, draw({ source: `10.0.0.${host}` }))!.place]! += 1;
+    counts[pickNode('source-hash', all, draw({ source: `10.0.0.${host}` }))!.index]! += 1;
   }
   t.true(Math.min(...counts) > 50, counts.join(' '));
 });

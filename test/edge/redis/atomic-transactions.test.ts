@@ -21,7 +21,7 @@ test('a one-key transaction is one write, and runs again after a conflict', asyn
 
 test('a transaction takes effect once if its request or response is lost', async (t) => {
   const { redis, store } = await startTestEndpoint(t);
-  store.fates.push('dropped', 'lost', 'dropped', 'lost');
+  store.conditionalFaults.push('dropped', 'lost', 'dropped', 'lost');
   t.deepEqual(await redis.transact('INCR n', 'INCR n'), [1, 2]);
   await redis.say('WATCH n');
   t.deepEqual(await redis.transact('INCR n'), [3]);

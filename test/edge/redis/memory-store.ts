@@ -22,15 +22,15 @@ export type WriteFault = 'lost' | 'dropped' | undefined;
 export class MemoryStore implements KeyStore {
   readonly nearCache = undefined;
   readonly onEvent = () => (): void => undefined;
-  readonly own = undefined;
-  readonly atHand = (): undefined => undefined;
+  readonly localNodeId = undefined;
+  readonly readLocal = (): undefined => undefined;
   readonly cluster = { name: 'memory', policy: 'PC/EC', replicas: 3, nodes: [] } as const;
   /** The calls received, such as `get a`. */
   readonly calls: string[] = [];
   /** Faults for the next conditional writes. */
-  readonly fates: WriteFault[] = [];
+  readonly conditionalFaults: WriteFault[] = [];
   /** Faults for the next unconditional writes. */
-  readonly putFates: WriteFault[] = [];
+  readonly putFaults: WriteFault[] = [];
   /** Runs before each conditional write. */
   interfere: (key: string) => void = () => undefined;
   readonly #kept = new Map<string, Kept>();
@@ -55,7 +55,7 @@ export class MemoryStore implements KeyStore {
     this.#writes += 1;
     const version = `v${this.#writes}`;
     this.#kept.set(key, { value, version, expiresAtMs });
-    this.#tell(key, false);
+    this.#notify(key, false);
     return version;
   }
 
@@ -91,12 +91,12 @@ export class MemoryStore implements KeyStore {
   put: KeyStore['put'] = async (key, value, options) => {
     const ttlMs = options?.ttlMs;
     await this.#turn(`put ${key}`);
-    const fate = this.putFates.shift();
+    const fault = this.putFaults.shift();
     const operation = `operation ${this.calls.length}`;
-    if (fate === 'dropped') throw lost(operation);
+    if (fault === 'dropped') throw lost(operation);
     const existed = this.#live(key) !== undefined;
     const version = this.store(key, value, ttlMs === undefined ? undefined : this.#nowMs() + ttlMs);
-    if (fate === undefined) return written(key, existed, version);
+    if (fault === undefined) return written(key, existed, version);
     this.#done.set(operation, true);
     throw lost(operation);
   };
@@ -107,7 +107,7 @@ export class MemoryStore implements KeyStore {
     const existed = this.#live(key) !== undefined;
     const remove = (): MutateResult => {
       this.#kept.delete(key);
-      this.#tell(key, true);
+      this.#notify(key, true);
       this.#tombstones.set(key, `v${this.#writes}`);
       return written(key, existed, 'deleted');
     };
@@ -134,14 +134,14 @@ export class MemoryStore implements KeyStore {
     return { key, outcome, version, receipt: receiptOf('put', version), reason: undefined };
   };
 
-  followKeys: KeyStore['followKeys'] = (listener) => {
+  subscribeToKeys: KeyStore['subscribeToKeys'] = (listener) => {
     this.#listeners.add(listener);
     listener.missed();
     return () => void this.#listeners.delete(listener);
   };
 
   /** Reports a change three times, as three replicas would. */
-  #tell(key: string, deleted: boolean): void {
+  #notify(key: string, deleted: boolean): void {
     this.#writes += 1;
     const accepted = { time: this.#writes, node: 'n1', incarnation: '00000000000000aa', sub: 0 };
     for (const listener of this.#listeners)
@@ -161,15 +161,15 @@ export class MemoryStore implements KeyStore {
 
   #conditional(key: string, expect: string, write: () => MutateResult): MutateResult {
     this.interfere(key);
-    const fate = this.fates.shift();
+    const fault = this.conditionalFaults.shift();
     const operation = `operation ${this.calls.length}`;
-    if (fate === 'dropped') throw lost(operation);
+    if (fault === 'dropped') throw lost(operation);
     if ((this.#live(key)?.version ?? 'absent') !== expect) {
       const message = 'another version is there';
       throw new FulcrumError({ code: 'CONDITION_FAILED', message, definite: true, retryable: false });
     }
     const result = write();
-    if (fate === undefined) return result;
+    if (fault === undefined) return result;
     this.#done.set(operation, true);
     throw lost(operation);
   }

@@ -6,7 +6,7 @@ import { startTestEndpoint } from './redis-rig.js';
 const disconnects = test.macro(async (t, command: string, interrupt: (listener: KeyListener) => void) => {
   const { redis, store } = await startTestEndpoint(t);
   const following = new Promise<KeyListener>((resolve) => {
-    store.followKeys = (listener) => {
+    store.subscribeToKeys = (listener) => {
       listener.missed();
       resolve(listener);
       return () => undefined;

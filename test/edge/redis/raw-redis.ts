@@ -20,7 +20,7 @@ export class RawRedis {
     socket.on('error', () => undefined);
     socket.on('data', (chunk: Buffer) => {
       this.#buffer = Buffer.concat([this.#buffer, chunk]);
-      this.#tell();
+      this.#notify();
     });
   }
 
@@ -39,11 +39,11 @@ export class RawRedis {
   next(): Promise<DecodedReply> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
-      this.#tell();
+      this.#notify();
     });
   }
 
-  #tell(): void {
+  #notify(): void {
     while (this.#waiting.length > 0) {
       const read = replyAt(this.#buffer, 0);
       if (read === undefined) return;

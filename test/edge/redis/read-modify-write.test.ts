@@ -6,14 +6,14 @@ import { startTestEndpoint } from './redis-rig.js';
 test('INCR takes effect exactly once if its request or response is lost', async (t) => {
   const { redis, store } = await startTestEndpoint(t);
   const fates: readonly WriteFault[] = ['lost', undefined, 'dropped', 'dropped', 'lost', 'lost', undefined];
-  store.fates.push(...fates);
+  store.conditionalFaults.push(...fates);
   for (let i = 1; i <= 20; i += 1) t.is(await redis.say('INCR k'), i);
   t.true(store.calls.includes('resolve k'));
 });
 
 test('a SET with an unknown outcome is resent only if it was not applied', async (t) => {
   const { redis, store } = await startTestEndpoint(t);
-  store.putFates.push('lost', 'dropped', undefined);
+  store.putFaults.push('lost', 'dropped', undefined);
   t.is(await redis.say('SET k 1'), 'OK');
   t.is(await redis.say('SET k 2'), 'OK');
   t.is(await redis.say('GET k'), '2');

@@ -59,9 +59,9 @@ test('EXEC skips the remaining commands once its replies exceed the size limit',
   const session = new RedisSession(1, 'here', 0);
   session.transaction = new Transaction(0);
   let done = 0;
-  const carryOut = async (): Promise<TransactionAnswer> => ({ reply: [large, (done += 1)], receipt: undefined });
+  const execute = async (): Promise<TransactionAnswer> => ({ reply: [large, (done += 1)], receipt: undefined });
   for (let i = 0; i < 200; i += 1)
-    session.transaction.enqueue({ bytes: 1, scope: 'k', isWrite: false, carryOut, toEdit });
+    session.transaction.enqueue({ bytes: 1, scope: 'k', isWrite: false, execute, toEdit });
   const replies = (await execInOrder({ session } as CommandCall, session.transaction)) as readonly RespReply[];
   t.is(done, 128);
   t.deepEqual(replies[127], [large, 128]);
@@ -71,13 +71,13 @@ test('EXEC skips the remaining commands once its replies exceed the size limit',
 
 test('the MULTI queue is limited to 64 MiB', (t) => {
   const transaction = new Transaction(0);
-  const carryOut = async (): Promise<TransactionAnswer> => ({ reply: null, receipt: undefined });
-  const command = { bytes: 1024 * 1024, scope: 'k', isWrite: true, carryOut, toEdit };
+  const execute = async (): Promise<TransactionAnswer> => ({ reply: null, receipt: undefined });
+  const command = { bytes: 1024 * 1024, scope: 'k', isWrite: true, execute, toEdit };
   for (let i = 0; i < 63; i += 1) t.deepEqual(transaction.enqueue(command), new Status('QUEUED'));
   t.regex(
     (transaction.enqueue(command) as ErrorReply).message,
     /^ERR The commands between MULTI and EXEC exceed 64 MiB/,
   );
-  t.true(transaction.isSpoilt);
+  t.true(transaction.isAborted);
   t.deepEqual([...transaction.groups()], []);
 });

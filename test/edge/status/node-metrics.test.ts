@@ -20,14 +20,14 @@ counterfactual.addWrite({ ONE: 0.5, QUORUM: 5, ALL: undefined });
 
 const stats: NodeStats = {
   ready: true,
-  standing: { phase: 'voting', reason: '', learnt: 1 },
+  memberStatus: { phase: 'voting', reason: '', learnt: 1 },
   members: {
     epoch: 1,
     layout: { nodes: ['n1', 'n2', 'n3'], replicas: 3, addresses: {}, goal: null, move: null },
     lost: [],
     moved: 1,
   },
-  stand: { epoch: 4, policy: 'PA/EL', settled: true, settlingProgress: 0.75 },
+  policyState: { epoch: 4, policy: 'PA/EL', settled: true, settlingProgress: 0.75 },
   requests: [
     { operation: 'put', level: 'QUORUM', outcome: 'ok', count: 6, degraded: 3, secondsSum: 0.5, buckets: [1, 2, 3] },
   ],

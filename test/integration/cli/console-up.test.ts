@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { ConsoleView } from '../../../src/console/api.js';
-import { talkTo } from '../../console/console-client.js';
+import { consoleClient } from '../../console/console-client.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
 const WAIT_MS = 60_000;
@@ -24,7 +24,7 @@ async function up(t: ExecutionContext, ...args: string[]) {
 }
 
 test.serial('up --chaos serves a console that cuts links, and kills nodes and starts them again', async (t) => {
-  const { state, control } = talkTo((await up(t, '--chaos')).console!);
+  const { state, control } = consoleClient((await up(t, '--chaos')).console!);
   t.true((await state()).cluster.canCut);
   const cut = await control({ do: 'cut', a: 'n1', b: 'n2' });
   t.is(cut.status, 200);
@@ -39,7 +39,7 @@ test.serial('up --chaos serves a console that cuts links, and kills nodes and st
 
 test.serial('the console shows an added node, can cut its links, and drops a removed node', async (t) => {
   const { console: address, fulcrum } = await up(t, '--chaos');
-  const { state, control } = talkTo(address!);
+  const { state, control } = consoleClient(address!);
   const shows = (nodes: string): Promise<boolean> =>
     waitUntil(async () => (await state()).nodes.map(({ id }) => id).join() === nodes, WAIT_MS);
   t.is((await fulcrum('add')).code, 0);
@@ -53,7 +53,7 @@ test.serial('the console shows an added node, can cut its links, and drops a rem
 
 test.serial('the console and fulcrum chaos show each other’s faults, and each heals those of the other', async (t) => {
   const { console: address, fulcrum } = await up(t, '--chaos');
-  const { state, control } = talkTo(address!);
+  const { state, control } = consoleClient(address!);
   const faults = async () =>
     (JSON.parse((await fulcrum('chaos', 'status', '--json')).out) as { readonly faults: readonly unknown[] }).faults;
   await control({ do: 'partition', apart: ['n1'] });
@@ -71,7 +71,7 @@ test.serial('the console and fulcrum chaos show each other’s faults, and each 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   test.serial(`the next start restores the policy after ${signal} interrupts a tour`, async (t) => {
     const { cli, console: address, fulcrum } = await up(t, '--chaos', '--policy', 'PA/EL');
-    const { control } = talkTo(address!);
+    const { control } = consoleClient(address!);
     // On a busy machine a tour step may time out and roll back, so retry it.
     const isCut = async (): Promise<boolean> => {
       const toured = await control({ do: 'tour', step: 3, page: 'test' });
@@ -91,6 +91,6 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
 
 test.serial('--direct overrides --chaos, and --no-console disables the console', async (t) => {
   const { console: address } = await up(t, '--chaos', '--direct', '--nodes', '1');
-  t.false((await talkTo(address!).state()).cluster.canCut);
+  t.false((await consoleClient(address!).state()).cluster.canCut);
   t.is((await up(t, '--no-console', '--nodes', '1')).console, undefined);
 });

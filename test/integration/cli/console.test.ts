@@ -4,7 +4,7 @@ import test, { type ExecutionContext } from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { connect, connectAdmin } from '../../../src/index.js';
-import { talkTo } from '../../console/console-client.js';
+import { consoleClient } from '../../console/console-client.js';
 import { until } from '../../until.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
@@ -22,7 +22,7 @@ async function attach(t: ExecutionContext, folder: string, args: readonly string
   await cli.waitForOutput(/\}\n$/);
   const { console: url } = JSON.parse(cli.out) as { readonly console: string };
   t.truthy(url, cli.out);
-  return { url, stop, ...talkTo(url) };
+  return { url, stop, ...consoleClient(url) };
 }
 
 test.serial('from one address, the console shows all nodes and their traffic, and offers no faults', async (t) => {
@@ -73,7 +73,7 @@ test.serial('from one address, the console shows all nodes and their traffic, an
     { do: 'read', key: 'a' },
     { do: 'inspect', key: 'a' },
   ] as const)
-    await talkTo(url).keys(request);
+    await consoleClient(url).keys(request);
   t.deepEqual(await repairingReads(), before);
 
   await cluster.add();

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import test from 'ava';
 
 const FOLDER = fileURLToPath(new URL('../../../examples/', import.meta.url));
-const PATIENCE_MS = 240_000;
+const TIMEOUT_MS = 240_000;
 
 /** The expected output of each example. */
 const SHOWN: Readonly<Record<string, readonly RegExp[]>> = {
@@ -41,7 +41,7 @@ interface Ended {
 
 function run(program: string): Promise<Ended> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'pipe'], timeout: PATIENCE_MS });
+    const child = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'pipe'], timeout: TIMEOUT_MS });
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (output += data.toString()));
     child.once('error', reject);
@@ -57,7 +57,7 @@ test('every example has an expected output', (t) => {
 
 for (const name of Object.keys(SHOWN)) {
   test.serial(`the example ${name} finishes and prints its expected output`, async (t) => {
-    t.timeout(PATIENCE_MS + 10_000);
+    t.timeout(TIMEOUT_MS + 10_000);
     const { code, output } = await run(`${FOLDER}${name}.js`);
     t.is(code, 0, output);
     for (const shown of SHOWN[name]!) t.regex(output, shown);

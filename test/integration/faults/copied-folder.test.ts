@@ -20,7 +20,7 @@ async function copyBack(folder: string): Promise<void> {
 test.serial('a restored folder that reuses the original inodes causes no stale reads', (t) =>
   assertRecoversFrom(t, {
     prepare: copy,
-    async inflict(folder) {
+    async damage(folder) {
       await rm(folder, { recursive: true });
       await copyBack(folder);
       // Inode reuse cannot be forced, so simulate it by writing the new inode into the identity file.
@@ -40,14 +40,14 @@ test.serial('overwriting a data folder with an old copy causes no stale reads', 
         await waitUntil(async () => !copied.equals(await readFile(identityIn(folder))), 6 * FOLDER_STAMP_PERIOD_MS),
       );
     },
-    inflict: copyBack,
+    damage: copyBack,
   }),
 );
 
 test.serial('a restored folder without an identity file causes no stale reads', (t) =>
   assertRecoversFrom(t, {
     prepare: copy,
-    async inflict(folder) {
+    async damage(folder) {
       await copyBack(folder);
       await rm(identityIn(folder));
     },

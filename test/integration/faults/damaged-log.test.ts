@@ -31,5 +31,5 @@ async function damageLog(folder: string, damage: Damage): Promise<void> {
 
 for (const [title, damage] of Object.entries(DAMAGES))
   test.serial(`a node recovers without stale reads from a WAL with ${title}`, (t) =>
-    assertRecoversFrom(t, { inflict: (folder) => damageLog(folder, damage) }),
+    assertRecoversFrom(t, { damage: (folder) => damageLog(folder, damage) }),
   );

@@ -18,7 +18,7 @@ interface Loss {
   /** Runs while the node is up, before the writes that it will lose. */
   readonly prepare?: (folder: string) => Promise<void>;
   /** Runs after the node is killed. */
-  readonly inflict: (folder: string) => Promise<void>;
+  readonly damage: (folder: string) => Promise<void>;
 }
 
 /** Asserts that no stale value is read, and that n3 recovers automatically once n2 is back. */
@@ -33,7 +33,7 @@ export async function assertRecoversFrom(t: ExecutionContext, loss: Loss): Promi
   await loss.prepare?.(n3.folder);
   for (const key of KEYS) await untilAnswered(() => client.put(key, `new ${key}`, { level: 'QUORUM' }));
   await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
-  await loss.inflict(n3.folder);
+  await loss.damage(n3.folder);
 
   await Promise.all([cluster.processes.start('n1'), cluster.processes.start('n3')]);
   // With n2 down, n3 must detect the loss from its own disk.

@@ -68,8 +68,8 @@ test.serial('no call fails when one node is partitioned from its peers or when t
 
   load.begin('cut');
   await cluster.partition('n1 | n2 n3');
-  const isPassedOver = (): boolean => told.some((one) => one.kind === 'failover' && one.why === 'minority');
-  t.true(await waitUntil(isPassedOver, WAIT_MS), 'the client fails over from n1');
+  const isBypassed = (): boolean => told.some((one) => one.kind === 'failover' && one.why === 'minority');
+  t.true(await waitUntil(isBypassed, WAIT_MS), 'the client fails over from n1');
   t.true(await load.hasDone(CALLS));
 
   load.begin('healed');

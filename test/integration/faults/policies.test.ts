@@ -142,8 +142,8 @@ test.serial('PA/EC: fallback nodes store hints and hand them off when the home r
   t.teardown(() => cluster.stop());
   const ids = cluster.nodes.map(({ id }) => id);
   const ring = new Ring({ nodes: ids, replicas: 3 });
-  const homes = ring.homeReplicas('key');
-  const [first, ...gone] = homes as [string, string, string];
+  const replicas = ring.replicasOf('key');
+  const [first, ...gone] = replicas as [string, string, string];
   const client = await connectToNode(t, cluster.nodes.find(({ id }) => id === first)!.address);
   await client.put('key', 'before', { level: 'ALL' });
   for (const id of gone) await cluster.kill(id);

@@ -56,7 +56,7 @@ test('a membership change that cannot be observed is not reported as still movin
     isClosed: () => false,
     status: () => Promise.resolve([{ report: { members: { epoch: 1 } } }]),
     ask: () => Promise.resolve(),
-    look: failing('no node answers'),
+    fetchMembers: failing('no node answers'),
   } as unknown as ChangingCluster;
   const change = runMemberChange(cluster, { kind: 'replicas', replicas: 3 }, 1);
   await t.throwsAsync(change, { code: 'TIMEOUT', message: /unknown: no node answers/ });

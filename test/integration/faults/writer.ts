@@ -21,14 +21,14 @@ export class Writer {
   ) {}
 
   /**
-   * Keeps `concurrency` writes in flight until `enough` are acknowledged, then writes slowly while `goesOn` returns
-   * true, to leave CPU time for the cluster. Failed writes are counted and skipped.
+   * Keeps `concurrency` writes in flight until `enough` are acknowledged, then writes slowly while `shouldContinue`
+   * returns true, to leave CPU time for the cluster. Failed writes are counted and skipped.
    */
-  async run(enough: number, concurrency: number, goesOn = (): boolean => false): Promise<void> {
+  async run(enough: number, concurrency: number, shouldContinue = (): boolean => false): Promise<void> {
     await Promise.all(
       Array.from({ length: concurrency }, async () => {
         while (this.acknowledged.size < enough) await this.#writeOne();
-        for (; goesOn(); await sleep(BETWEEN_WRITES_MS)) await this.#writeOne();
+        for (; shouldContinue(); await sleep(BETWEEN_WRITES_MS)) await this.#writeOne();
       }),
     );
   }

@@ -14,14 +14,14 @@ export async function checkQuickStart(t: ExecutionContext, project: Project): Pr
   t.deepEqual(JSON.parse(await project.node('harness.mjs')), HARNESS_PROGRAM.expected);
 
   const examples = codeBlocks().filter(
-    ({ place, language }) => place.startsWith('README.md') && /^[jt]s$/.test(language),
+    ({ location, language }) => location.startsWith('README.md') && /^[jt]s$/.test(language),
   );
   t.not(examples.length, 0);
-  for (const { place, text } of examples) {
+  for (const { location, text } of examples) {
     await project.write(
       'example.mjs',
       ts.transpile(text, { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext }),
     );
-    await t.notThrowsAsync(project.node('example.mjs'), place);
+    await t.notThrowsAsync(project.node('example.mjs'), location);
   }
 }

@@ -29,7 +29,7 @@ function forgery(cluster: LocalCluster, to: string): Buffer[] {
     link: 1,
     bulk: false,
     log,
-    edition: UNKNOWN_SOFTWARE_VERSION,
+    software: UNKNOWN_SOFTWARE_VERSION,
   };
   const ballot = { ...process, time: Date.now() * 1_000, sub: 0 };
   const messages = [{ kind: 'accept' as const, key: KEY, ballot, state: stateOf({ value: Buffer.from('forged') }) }];

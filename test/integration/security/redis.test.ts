@@ -16,13 +16,13 @@ test('the Redis endpoint enforces authentication and permissions, with and witho
     t.teardown(() => redis.disconnect());
     return redis;
   };
-  const anybody = as(early.port);
-  t.is(await anybody.get('shop/1'), 'carrots', 'without users everybody may read');
+  const anonymousUser = as(early.port);
+  t.is(await anonymousUser.get('shop/1'), 'carrots', 'without users everybody may read');
 
   const admin = await cluster.admin();
   const ada = await admin.addUser('ada', { read: ['shop/', '$bytes:db1:'], write: ['shop/carts/', '$bytes:db1:'] });
   await until(async () =>
-    anybody.get('shop/1').then(
+    anonymousUser.get('shop/1').then(
       () => false,
       (error: unknown) => (error as Error).message.startsWith('NOAUTH'),
     ),

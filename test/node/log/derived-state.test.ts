@@ -5,7 +5,7 @@ import { replicationCodec } from '../../../src/adapters/wire/replication-codec.j
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { Ring } from '../../../src/core/ring.js';
-import { checkpointFrom, checkpointNote } from '../../../src/node/log/checkpoints.js';
+import { checkpointFrom, checkpointEntry } from '../../../src/node/log/checkpoints.js';
 import { MerkleIndex } from '../../../src/node/repair/merkle-index.js';
 import { Replica } from '../../../src/node/replica/replica.js';
 import type { CoordinatorContext } from '../../../src/node/requests/coordinator-context.js';
@@ -24,7 +24,7 @@ const OBSERVER = {
   requested: nothing,
   replied: nothing,
   answered: nothing,
-  stood: nothing,
+  policyStateChanged: nothing,
 };
 const log = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 const RING = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 });
@@ -66,11 +66,11 @@ class Machine {
       log,
       onFatal,
       recordCodec,
-      followCodec: replicationCodec,
+      ownerWriteCodec: replicationCodec,
       random: this.random,
       cacheBytesMax: 1e5,
       floor: ballotAt(1),
-      besides: () => undefined,
+      piggyback: () => undefined,
     });
     const context = { self, clock, replica } as CoordinatorContext;
     const throttle = { run: (work: () => void) => work() };
@@ -80,7 +80,7 @@ class Machine {
         index.trackAhead(change.key, change.after);
         index.changed(change);
       },
-      followed: nothing,
+      ownerWriteApplied: nothing,
       late: nothing,
       summarize: () => index.summarize(),
     });
@@ -117,7 +117,7 @@ class Machine {
 
   /** Writes as a release without summaries does. */
   putUnsummarized(records: readonly StoreChange[]): this {
-    this.until((done) => this.store.write({ records, notes: [] }, done));
+    this.until((done) => this.store.write({ records, metadata: [] }, done));
     return this;
   }
 
@@ -133,13 +133,13 @@ class Machine {
   }
 
   saved(prefix: string): readonly MetadataEntry[] {
-    return this.until((done) => this.store.notes('log', prefix, '', 1_000, (_, notes) => done(notes)));
+    return this.until((done) => this.store.metadata('log', prefix, '', 1_000, (_, metadata) => done(metadata)));
   }
 
   /** Changes the backing store without the WAL. */
-  tamper(notes: readonly MetadataChange[], records: readonly StoreChange[] = []): void {
+  tamper(metadata: readonly MetadataChange[], records: readonly StoreChange[] = []): void {
     const copy = this.disk.copy();
-    this.until((done) => copy.records.storeFor(this.#host).write({ records, notes }, done));
+    this.until((done) => copy.records.storeFor(this.#host).write({ records, metadata }, done));
     this.disk.replace(copy);
   }
 
@@ -235,7 +235,7 @@ const STALE: Record<string, (machine: Machine) => void> = {
     void machine.putUnsummarized([{ key: 'k0', record: recordOf({}, 99) }]),
   'an older release took a checkpoint': (machine) => {
     const { id, position } = checkpointFrom(machine.saved('checkpoint')[0]!.bytes);
-    machine.tamper([checkpointNote({ id, position })]);
+    machine.tamper([checkpointEntry({ id, position })]);
   },
   'chunks are damaged': (machine) => {
     const chunks = ['filter/', 'summary/'].map((prefix) => machine.saved(prefix).at(-1)!);

@@ -65,7 +65,7 @@ class Machine {
 
   constructor(seed: number, segmentBytes: number) {
     const speed = { writeMs: 1, readMs: seed % 2 === 0 ? 0.1 : 20, storeMs: 5 };
-    const observer = { ...OBSERVER, stood: nothing };
+    const observer = { ...OBSERVER, policyStateChanged: nothing };
     this.#disk = new SimDisk('n1', this.#scheduler, new Prng(seed, 'disk'), speed, segmentBytes, observer);
     this.#open();
   }
@@ -90,7 +90,7 @@ class Machine {
       return { key, record, overwrites: !isRemoval && times.at(-1) !== 0 };
     });
     let isWritten = false;
-    this.#store.write({ records, notes: [] }, () => (isWritten = true));
+    this.#store.write({ records, metadata: [] }, () => (isWritten = true));
     this.runUntil(() => isWritten);
   }
 

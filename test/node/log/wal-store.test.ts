@@ -15,7 +15,7 @@ const OBSERVER: Observer = {
   requested: nothing,
   replied: nothing,
   answered: nothing,
-  stood: nothing,
+  policyStateChanged: nothing,
 };
 const LOG = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 const SPEED = { writeMs: 1, readMs: 0.1 };
@@ -50,7 +50,7 @@ class Machine {
     const keys = KEYS.filter(() => this.#random.chance(0.5));
     const isRemoval = this.#random.chance(0.1);
     const records = keys.map((key) => ({ key, record: isRemoval ? null : recordOf({}, time) }));
-    store.write({ records, notes: [] }, () => {
+    store.write({ records, metadata: [] }, () => {
       for (const key of keys) this.#acknowledged.set(key, isRemoval ? 0 : time);
       this.#write(store);
     });
@@ -94,7 +94,7 @@ test('a scan returns the latest records even if a checkpoint flushes them during
   const store = runUntil<LoggedStore>((done) => disk.open(host, { clock, log: LOG, policy: 'PC/EC' }, done));
   const write = (time: number): void => {
     const records = [{ key: 'k', record: recordOf({}, time) }];
-    runUntil((done) => store.write({ records, notes: [] }, done));
+    runUntil((done) => store.write({ records, metadata: [] }, done));
   };
   const scan = (): RecordPage => runUntil((done) => store.scan('', 10, (_, page) => done(page)));
   write(1);

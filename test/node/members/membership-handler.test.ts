@@ -50,7 +50,7 @@ function declinedMs(cold: string, { votes = true, isSettling = false } = {}): nu
   const answers = new MembershipHandler({
     ring,
     context: { clock: timeline.clock(), links },
-    members: { seats: { layout: { move } }, votes: true },
+    members: { config: { layout: { move } }, votes: true },
     throttle: { isBusy: true },
     epoch: () => 1,
     others: () => (given += 1),

@@ -10,7 +10,7 @@ const KEYS = 400;
 function filled(valueBytes: number, options: ClusterOptions = {}): { cluster: TestCluster; keys: string[] } {
   const cluster = new TestCluster({ nodes: [...STAYING, 'n4'], ...options });
   const keys = Array.from({ length: KEYS }, () => cluster.key());
-  for (const key of keys) cluster.written(cluster.homes(key)[0]!, key, key.padEnd(valueBytes), 'ALL');
+  for (const key of keys) cluster.written(cluster.replicasOf(key)[0]!, key, key.padEnd(valueBytes), 'ALL');
   cluster.timeline.advance(31_000);
   return { cluster, keys };
 }
@@ -119,12 +119,14 @@ test('a stream resumes after a lost request without sending a record twice', (t)
   decommission(cluster);
   t.true(pages > 16);
   t.deepEqual(divergent(cluster, keys), []);
-  t.is(streamed(cluster), keys.filter((key) => cluster.homes(key).includes('n4')).length);
+  t.is(streamed(cluster), keys.filter((key) => cluster.replicasOf(key).includes('n4')).length);
 });
 
 test('a rate limit paces the copy, progress follows it, and writes behind the cursor arrive', (t) => {
   const { cluster, keys } = filled(5_000, { transferLimits: { bytesPerSecond: 50_000 } });
-  const gained = Math.max(...STAYING.map((node) => keys.filter((key) => !cluster.homes(key).includes(node)).length));
+  const gained = Math.max(
+    ...STAYING.map((node) => keys.filter((key) => !cluster.replicasOf(key).includes(node)).length),
+  );
   const progress: number[] = [];
   const ms = decommission(cluster, () => {
     if (progress.push(cluster.of('n1').node.stats().members.moved) === 50)

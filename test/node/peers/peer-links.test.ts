@@ -84,7 +84,7 @@ class Bench {
           handled.push(message);
           if (this.answering) sink.onReply(token, id, { kind: 'same' });
         },
-        ownerPath: { follow: (_frame, _from, done) => done([]) },
+        ownerPath: { applyOwnerWrites: (_frame, _from, done) => done([]) },
         create: (_message, _from, done) => done(true, true),
         compare: (_message, done) => done(true, true),
         write: (_message, _from, done) => done(true, true),

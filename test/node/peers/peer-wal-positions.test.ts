@@ -13,11 +13,11 @@ test('a restarted peer is checked against the WAL position that it last reported
   const heard = new PeerWalPositions('n1', {});
   t.true(heard.met(end('1', 3)));
   heard.heard(process('1'), 9, 1);
-  t.is(heard.doubt(end('1', 3)), undefined, 'the WAL continues from the reported position');
+  t.is(heard.lossEvidence(end('1', 3)), undefined, 'the WAL continues from the reported position');
   t.true(heard.met(end('2', 8)));
-  t.regex(heard.doubt(end('2', 8))!, /ended at entry 8 .* had seen entry 9/);
+  t.regex(heard.lossEvidence(end('2', 8))!, /ended at entry 8 .* had seen entry 9/);
   heard.replaced('n2', NEW_LOG, 2);
-  t.is(heard.doubt(end('2', 8, NEW_LOG)), undefined, 'the cluster has registered the new WAL');
+  t.is(heard.lossEvidence(end('2', 8, NEW_LOG)), undefined, 'the cluster has registered the new WAL');
 });
 
 test('delayed frames from before a WAL replacement do not advance the new WAL position', (t) => {
@@ -26,7 +26,7 @@ test('delayed frames from before a WAL replacement do not advance the new WAL po
   heard.replaced('n2', NEW_LOG, 2);
   heard.heard(process('1'), 13, 1);
   heard.heard(process('1'), 13, NO_EPOCH);
-  t.is(heard.doubt(end('2', 8, NEW_LOG)), undefined);
+  t.is(heard.lossEvidence(end('2', 8, NEW_LOG)), undefined);
 });
 
 test('positions apply to the new WAL once the peer has sent a frame in the new epoch', (t) => {
@@ -34,9 +34,9 @@ test('positions apply to the new WAL once the peer has sent a frame in the new e
   heard.met(end('1', 3));
   heard.replaced('n2', NEW_LOG, 2);
   heard.heard(process('1'), 9, 2);
-  t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /had seen entry 9/);
+  t.regex(heard.lossEvidence(end('2', 8, NEW_LOG))!, /had seen entry 9/);
   heard.heard(process('1'), 13, NO_EPOCH);
-  t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /had seen entry 13/);
+  t.regex(heard.lossEvidence(end('2', 8, NEW_LOG))!, /had seen entry 13/);
 });
 
 test('a peer process is fenced off once a later process of the same node connects', (t) => {
@@ -54,7 +54,7 @@ test('changed peer WAL positions are persisted once, with the next commit', (t) 
   heard.met(end('1', 3));
   const logs = heard.unwritten()!;
   t.is(heard.unwritten(), undefined);
-  t.regex(new PeerWalPositions('n1', logs).doubt(end('2', 2))!, /had seen entry 3/);
+  t.regex(new PeerWalPositions('n1', logs).lossEvidence(end('2', 2))!, /had seen entry 3/);
 });
 
 test('a new WAL ID is persisted with its membership configuration before that takes effect', (t) => {
@@ -63,18 +63,18 @@ test('a new WAL ID is persisted with its membership configuration before that ta
   heard.unwritten();
   heard.expect(new Map([['n2', NEW_LOG]]));
   t.regex(
-    heard.doubt(end('2', 8, NEW_LOG))!,
+    heard.lossEvidence(end('2', 8, NEW_LOG))!,
     /last saw this node with a different disk/,
     'this process still uses the old configuration',
   );
   const afterCrash = new PeerWalPositions('n1', heard.unwritten()!);
-  t.is(afterCrash.doubt(end('2', 8, NEW_LOG)), undefined);
-  t.regex(afterCrash.doubt(end('2', 9))!, /last saw this node with a different disk/);
+  t.is(afterCrash.lossEvidence(end('2', 8, NEW_LOG)), undefined);
+  t.regex(afterCrash.lossEvidence(end('2', 9))!, /last saw this node with a different disk/);
 });
 
 test('a configuration that names an already known WAL keeps its recorded position', (t) => {
   const heard = new PeerWalPositions('n1', {});
   heard.met(end('1', 9));
   heard.expect(new Map([['n2', LOG]]));
-  t.regex(new PeerWalPositions('n1', heard.unwritten()!).doubt(end('2', 8))!, /had seen entry 9/);
+  t.regex(new PeerWalPositions('n1', heard.unwritten()!).lossEvidence(end('2', 8))!, /had seen entry 9/);
 });

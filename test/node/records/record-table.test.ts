@@ -91,8 +91,8 @@ test('lookups return the latest record, and only durable records are evicted', (
   const does = fc.constantFrom('set', 'set', 'set', 'delete', 'sync');
   const step = fc.record({ key, bytes: fc.oneof(fc.nat(300), fc.nat(4_000)), does });
   const memory = fc.constantFrom(0, 4_096, TABLE_BYTES, Infinity);
-  const holds = fc.property(fc.array(step, { maxLength: 300, size: 'max' }), memory, fc.nat(), (steps, most, seed) => {
-    const table = tableOf(most, seed);
+  const holds = fc.property(fc.array(step, { maxLength: 300, size: 'max' }), memory, fc.nat(), (steps, max, seed) => {
+    const table = tableOf(max, seed);
     const newest = new Map<string, ReplicaRecord>();
     steps.forEach((one, index) => {
       if (one.does === 'sync') table.durable = index;
@@ -106,7 +106,7 @@ test('lookups return the latest record, and only durable records are evicted', (
     });
     for (const [name, record] of newest) {
       const found = table.get(name)?.record;
-      assert(found === undefined ? most < Infinity && record.accepted.time <= table.durable : isSame(found, record));
+      assert(found === undefined ? max < Infinity && record.accepted.time <= table.durable : isSame(found, record));
     }
     assert.deepEqual([...table.keys()].sort(), [...newest.keys()].filter((name) => table.get(name)).sort());
   });

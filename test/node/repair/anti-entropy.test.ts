@@ -8,7 +8,7 @@ function acceptedAt(cluster: TestCluster, node: string, key: string): Ballot | u
 
 function converged(cluster: TestCluster, keys: readonly string[]): boolean {
   return keys.every((key) => {
-    const [first, ...others] = cluster.homes(key).map((node) => acceptedAt(cluster, node, key));
+    const [first, ...others] = cluster.replicasOf(key).map((node) => acceptedAt(cluster, node, key));
     return first !== undefined && others.every((other) => other !== undefined && sameBallot(first, other));
   });
 }

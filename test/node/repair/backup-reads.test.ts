@@ -116,9 +116,9 @@ test('range reads give a backup the same records as single reads, with deletes, 
     const random = new Prng(seed, 'backup reads');
     const nodes = ['n1', 'n2', 'n3', ...(seed < 4 ? [] : ['n4', 'n5'])];
     const cluster = new TestCluster({ nodes, policy: POLICIES[seed % 4]! });
-    const keys = SORTED.filter((key) => cluster.homes(key).includes('n1'));
+    const keys = SORTED.filter((key) => cluster.replicasOf(key).includes('n1'));
     for (const key of [...keys, ...keys].filter(() => random.chance(0.7))) {
-      const [via, ...others] = cluster.homes(key);
+      const [via, ...others] = cluster.replicasOf(key);
       const stale = random.chance(0.25) ? random.pick(others) : undefined;
       cluster.network.passes = ({ to }) => to !== stale;
       const ttlMs = random.pick([0, 40, 3_600_000]);

@@ -75,7 +75,9 @@ test('the sweeper pages through expired values, past those that other nodes swee
   const cluster = new TestCluster();
   const count = SWEEP_BATCH + 50;
   const keys = Array.from({ length: count }, () => cluster.key());
-  const answers = keys.map((key) => cluster.put(cluster.homes(key)[0]!, key, 'v', { level: 'ALL', ttlMs: TTL_MS }));
+  const answers = keys.map((key) =>
+    cluster.put(cluster.replicasOf(key)[0]!, key, 'v', { level: 'ALL', ttlMs: TTL_MS }),
+  );
   for (const answer of answers) cluster.mutated(answer);
   cluster.timeline.advance(SWEPT_MS);
   t.deepEqual(

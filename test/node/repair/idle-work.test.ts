@@ -30,8 +30,10 @@ function readsWithin(cluster: TestCluster, ms: number): number {
 /** Returns the number of records and index entries of each node. */
 function stored(cluster: TestCluster): number[] {
   return [...cluster.members.values()].map(
-    ({ store: { records, shelf } }) =>
-      records.size + shelf.list('place', '', '', Infinity).length + shelf.list('tombstone', '', '', Infinity).length,
+    ({ store: { records, storedMetadata } }) =>
+      records.size +
+      storedMetadata.list('place', '', '', Infinity).length +
+      storedMetadata.list('tombstone', '', '', Infinity).length,
   );
 }
 
@@ -70,12 +72,12 @@ test('tombstones that an older release listed by key are purged, and entries tha
   const cluster = new TestCluster({ tombstoneGraceMs: 10_000 });
   const keys = deleteKeys(cluster, 300);
   for (const { store } of cluster.members.values()) {
-    for (const { name } of store.shelf.list('place', '~deleted/', '', Infinity))
-      store.shelf.change([
+    for (const { name } of store.storedMetadata.list('place', '~deleted/', '', Infinity))
+      store.storedMetadata.change([
         { space: 'place', name, bytes: null },
         { space: 'place', name: `${name}-purged`, bytes: NOTHING },
       ]);
-    store.shelf.change(keys.map((name) => ({ space: 'tombstone', name, bytes: NOTHING })));
+    store.storedMetadata.change(keys.map((name) => ({ space: 'tombstone', name, bytes: NOTHING })));
   }
   cluster.timeline.advance(2 * COLLECT_PERIOD_MS);
   t.deepEqual(stored(cluster), [0, 0, 0]);

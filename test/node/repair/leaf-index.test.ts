@@ -13,16 +13,16 @@ function indexOf(keys: readonly string[]) {
   const store = new FakeStore(timeline);
   const unwritten: MetadataChange[] = [];
   const seen = { reads: 0, failures: [] as Error[] };
-  const notes: Store['notes'] = (...asked) => {
+  const metadata: Store['metadata'] = (...asked) => {
     seen.reads += 1;
-    store.notes(...asked);
+    store.metadata(...asked);
   };
   const replica = {
-    note: (note: MetadataChange) => void unwritten.push(note),
-    whenWritten: (run: () => void) => store.write({ records: [], notes: unwritten.splice(0) }, run),
+    writeMetadata: (entry: MetadataChange) => void unwritten.push(entry),
+    whenWritten: (run: () => void) => store.write({ records: [], metadata: unwritten.splice(0) }, run),
   };
   const onFatal = (error: Error): void => void seen.failures.push(error);
-  const index = new LeafIndex({ context: { clock: timeline.clock(), replica }, store: { notes }, onFatal });
+  const index = new LeafIndex({ context: { clock: timeline.clock(), replica }, store: { metadata }, onFatal });
   for (const key of keys) index.changed(key, true);
   /** Returns the keys found, or undefined if the lookup did not complete. */
   const listed = (): string[] | undefined => {
@@ -70,7 +70,7 @@ test('keys that do not fit in the cache are read from the store on every lookup'
 
 test('a read error is not mistaken for an empty leaf index', (t) => {
   const { listed, seen, store } = indexOf(['a']);
-  store.noteFailure = new Error('a bad sector');
+  store.metadataFailure = new Error('a bad sector');
   t.is(listed(), undefined);
-  t.is(seen.failures[0], store.noteFailure);
+  t.is(seen.failures[0], store.metadataFailure);
 });

@@ -17,9 +17,9 @@ function change(cluster: TestCluster, policy: Policy, node = 'n1'): PolicyStep[]
   return reports;
 }
 
-const stands = (cluster: TestCluster): string[] =>
+const policyStates = (cluster: TestCluster): string[] =>
   NODES.map((node) => {
-    const { policy, epoch, settled } = cluster.of(node).node.stand;
+    const { policy, epoch, settled } = cluster.of(node).node.policyState;
     return `${policy} ${epoch}${settled ? '' : ' settling'}`;
   });
 
@@ -30,7 +30,7 @@ function asksForBarrier(frame: AnyFrame): boolean {
 test('a weaker policy takes effect on every node immediately', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EC' });
   t.is(change(cluster, 'PA/EL').at(-1)?.phase, 'done');
-  t.deepEqual(stands(cluster), ['PA/EL 3', 'PA/EL 3', 'PA/EL 3']);
+  t.deepEqual(policyStates(cluster), ['PA/EL 3', 'PA/EL 3', 'PA/EL 3']);
   t.is(cluster.mutated(cluster.put('n2', cluster.key(), 'v')).receipt.policy, 'PA/EL');
 });
 
@@ -39,10 +39,10 @@ test('a disconnected node adopts the weaker policy when it reconnects', (t) => {
   cluster.network.isolate('n3');
   cluster.timeline.advance(2_000);
   t.is(change(cluster, 'PA/EC').at(-1)?.phase, 'done');
-  t.is(cluster.of('n3').node.stand.policy, 'PC/EC');
+  t.is(cluster.of('n3').node.policyState.policy, 'PC/EC');
   cluster.network.reconnect('n3');
   cluster.timeline.advance(1_000);
-  t.deepEqual(stands(cluster), ['PA/EC 3', 'PA/EC 3', 'PA/EC 3']);
+  t.deepEqual(policyStates(cluster), ['PA/EC 3', 'PA/EC 3', 'PA/EC 3']);
 });
 
 test('a stronger policy is rejected if a node is unreachable', (t) => {
@@ -52,7 +52,7 @@ test('a stronger policy is rejected if a node is unreachable', (t) => {
   const last = change(cluster, 'PC/EC').at(-1)!;
   t.is(last.phase, 'refused');
   t.regex(last.reason, /n3 cannot be reached/);
-  t.is(cluster.of('n1').node.stand.epoch, 1);
+  t.is(cluster.of('n1').node.policyState.epoch, 1);
 });
 
 test('receipts claim a stronger guarantee only after all divergent keys are repaired', (t) => {
@@ -82,7 +82,7 @@ test('receipts claim a stronger guarantee only after all divergent keys are repa
     t.deepEqual(copies[1], copies[0]);
     t.deepEqual(copies[2], copies[0]);
   }
-  t.deepEqual(stands(cluster), ['PC/EC 3', 'PC/EC 3', 'PC/EC 3']);
+  t.deepEqual(policyStates(cluster), ['PC/EC 3', 'PC/EC 3', 'PC/EC 3']);
   const key = cluster.key();
   t.is(cluster.written('n1', key, 'v').receipt.guarantee, 'linearizable');
 });
@@ -97,14 +97,14 @@ test('an interrupted policy change resumes when it is requested again', (t) => {
   t.is(cluster.written('n2', cluster.key(), 'v').receipt.guarantee, 'quorum');
   cluster.network.passes = () => true;
   t.is(change(cluster, 'PC/EC', 'n2').at(-1)?.phase, 'done');
-  t.deepEqual(stands(cluster), ['PC/EC 3', 'PC/EC 3', 'PC/EC 3']);
+  t.deepEqual(policyStates(cluster), ['PC/EC 3', 'PC/EC 3', 'PC/EC 3']);
 });
 
 test('the policy survives a restart', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EC' });
   change(cluster, 'PA/EL');
-  const notes = cluster.of('n2').store.shelf.list('meta', 'policy', '', 1);
-  t.like(JSON.parse(new TextDecoder().decode(notes[0]!.bytes)), { policy: 'PA/EL', epoch: 3, settled: true });
+  const metadata = cluster.of('n2').store.storedMetadata.list('meta', 'policy', '', 1);
+  t.like(JSON.parse(new TextDecoder().decode(metadata[0]!.bytes)), { policy: 'PA/EL', epoch: 3, settled: true });
 });
 
 test('one of two concurrent policy changes wins on every node, and the other reports being replaced', (t) => {
@@ -114,7 +114,7 @@ test('one of two concurrent policy changes wins on every node, and the other rep
   cluster.of('n2').node.changePolicy('PC/EC', (progress) => told['n2']!.push(progress));
   cluster.timeline.settle();
   cluster.timeline.advance(10_000);
-  t.deepEqual(stands(cluster), ['PC/EC 4', 'PC/EC 4', 'PC/EC 4']);
+  t.deepEqual(policyStates(cluster), ['PC/EC 4', 'PC/EC 4', 'PC/EC 4']);
   t.is(told['n2']!.at(-1)?.phase, 'done');
   t.like(told['n1']!.at(-1), { phase: 'refused' });
   t.regex(told['n1']!.at(-1)!.reason, /a concurrent change to PC\/EC/);
@@ -146,7 +146,7 @@ test('a policy change names the dead node that blocks it, and changing to PA/EL 
   t.is(change(cluster, 'PA/EL').at(-1)?.phase, 'done');
   cluster.timeline.advance(1_000);
   t.like(reports.at(-1), { phase: 'refused' });
-  t.deepEqual(stands(cluster).slice(0, 2), ['PA/EL 6', 'PA/EL 6']);
+  t.deepEqual(policyStates(cluster).slice(0, 2), ['PA/EL 6', 'PA/EL 6']);
   t.true(cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', { form: 'latency' })).receipt.policy === 'PA/EL');
 });
 

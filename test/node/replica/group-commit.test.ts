@@ -22,7 +22,7 @@ class Bench {
   readonly commit = new GroupCommit({
     cache: this.cache,
     created: new CreatedKeys(),
-    besides: () => undefined,
+    piggyback: () => undefined,
     store: this.store,
     floor: () => NO_BALLOT,
     clock: this.timeline.clock(),
@@ -30,13 +30,13 @@ class Bench {
   });
 
   /** Changes a key, and logs an event when the change is durable. */
-  change(key: string, promised: Ballot, note: string): void {
+  change(key: string, promised: Ballot, entry: string): void {
     this.commit.add(promiseOf(key, promised));
-    this.wait(key, note);
+    this.wait(key, entry);
   }
 
-  wait(key: string, note: string): void {
-    this.commit.whenDurable(this.cache.get(key)!.commit, () => this.log.push(note));
+  wait(key: string, entry: string): void {
+    this.commit.whenDurable(this.cache.get(key)!.commit, () => this.log.push(entry));
   }
 
   /** Describes each written batch by its keys and the timestamps of their promised ballots. */

@@ -34,7 +34,7 @@ test('cached keys always equal the keys that have a state, despite writes during
         const overwrites = records.get(key) === LIVE && record === LIVE;
         if (record === null) records.delete(key);
         else records.set(key, record);
-        cache.committed({ records: [{ key, record, overwrites }], notes: [] });
+        cache.committed({ records: [{ key, record, overwrites }], metadata: [] });
       } else if (step.kind === 'begin') {
         const [filled, page] = [cache.beginFill(step.range), listRecords(records, step.range, step.limit)];
         fills.push(() => filled(page));
@@ -63,6 +63,6 @@ test('the cache forgets its ranges when inserts exceed its memory limit', (t) =>
   const cache = new KeyOrderCache(1_000);
   cache.beginFill(EVERYTHING)({ entries: [], through: null });
   t.deepEqual(cache.keysOf(EVERYTHING, 1), { keys: [], more: false });
-  cache.committed({ records: Array.from({ length: 100 }, (_, i) => ({ key: `k${i}`, record: LIVE })), notes: [] });
+  cache.committed({ records: Array.from({ length: 100 }, (_, i) => ({ key: `k${i}`, record: LIVE })), metadata: [] });
   t.is(cache.keysOf(EVERYTHING, 1), undefined);
 });

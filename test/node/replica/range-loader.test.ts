@@ -19,7 +19,7 @@ const valuesOf = ({ rows }: RowPage) => rows.map(({ content }) => content!.value
 async function loaded(cacheBytesMax: number) {
   const real = new MemoryStore();
   const records = KEYS.map((key) => ({ key, record: holding(1) }));
-  await new Promise((resolve) => real.write({ records, notes: [] }, resolve));
+  await new Promise((resolve) => real.write({ records, metadata: [] }, resolve));
   const counts = { ranges: 0 };
   const range: Store['range'] = (...asked) => {
     counts.ranges += 1;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { lwwState } from '../../../src/core/register/mutation.js';
-import { follow, type FollowMessage } from '../../../src/core/register/owner-path.js';
+import { applyOwnerWrite, type OwnerWriteMessage } from '../../../src/core/register/owner-path.js';
 import type { PeerMessage } from '../../../src/core/register/peer-message.js';
 import { State } from '../../../src/core/register/state.js';
 import { Replica } from '../../../src/node/replica/replica.js';
@@ -39,13 +39,13 @@ class Bench {
   constructor(cacheBytesMax = 1_000_000) {
     const ignore = (): void => undefined;
     this.replica = new Replica({
-      besides: () => undefined,
+      piggyback: () => undefined,
       self: { node: 'n1', incarnation: 'a'.repeat(16) },
       clock: this.timeline.clock(),
       store: this.store,
       random: { unit: () => 0.5, hex64: () => 'b'.repeat(16) },
       cacheBytesMax,
-      followCodec: replicationCodec,
+      ownerWriteCodec: replicationCodec,
       recordCodec,
       floor: NO_BALLOT,
       log: { debug: ignore, info: ignore, warn: ignore, error: (fields) => this.alarms.push(fields) },
@@ -56,7 +56,7 @@ class Bench {
         this.changes.push(change);
         this.onChanged();
       },
-      followed: ignore,
+      ownerWriteApplied: ignore,
       late: (message) => this.late.push(message),
     });
   }
@@ -252,13 +252,13 @@ test('applying batched writes in place produces the same records as the pure pro
     const bench = new Bench();
     bench.after(accept('k', ballotAt(10)));
     const expected = [bench.store.records.get('k')!];
-    const messages = writes.map(({ value, expect }, i): FollowMessage => {
+    const messages = writes.map(({ value, expect }, i): OwnerWriteMessage => {
       const operation = value === null ? deleteOperation(20 + i, { expect }) : putOperation(20 + i, value, { expect });
-      expected.push(follow(expected[i]!, operation, context)!.record);
-      return { kind: 'follow', key: 'k', parent: expected[i]!.accepted, operation };
+      expected.push(applyOwnerWrite(expected[i]!, operation, context)!.record);
+      return { kind: 'ownerWrite', key: 'k', parent: expected[i]!.accepted, operation };
     });
     const { ownerPath } = bench.replica;
-    ownerPath.follow(ownerPath.pack({ context, messages }), 'n2', () => undefined);
+    ownerPath.applyOwnerWrites(ownerPath.pack({ context, messages }), 'n2', () => undefined);
     bench.timeline.settle();
     const made = bench.store.writes.at(-1)!.frames![0]!.changes.map(({ record }) => record!);
     assert.deepEqual(made.map(encodeRecord), expected.slice(1).map(encodeRecord));

@@ -11,12 +11,12 @@ test('a durable change removes the row, also from a scan that repeats its order'
   const values = () => KEYS.map((key) => cache.get(key)?.content!.value![0]);
   for (const key of KEYS) cache.offer(rowOf(key));
   t.deepEqual(values(), [1, 1, 1]);
-  cache.committed({ records: [{ key: 'b', record: null }], notes: [] });
+  cache.committed({ records: [{ key: 'b', record: null }], metadata: [] });
   t.deepEqual(values(), [1, undefined, 1]);
   cache.offer(rowOf('b', 2));
   t.deepEqual(values(), [1, 2, 1]);
   const changes = [{ key: 'c', record: recordOf({ value: Uint8Array.of(3) }), overwrites: true }];
-  cache.committed({ frames: [{ bytes: new Uint8Array(0), changes }], records: [], notes: [] });
+  cache.committed({ frames: [{ bytes: new Uint8Array(0), changes }], records: [], metadata: [] });
   t.deepEqual(values(), [1, 2, undefined]);
 });
 

@@ -19,7 +19,7 @@ const COMMON = { definite: true, retryable: true } as const;
 for (const level of ['ONE', 'QUORUM', 'ALL'] as const) {
   test(`PC: ${level} is rejected immediately without a majority, naming the missing replicas`, (t) => {
     const { cluster, key } = without(['n2', 'n3']);
-    const missing = cluster.homes(key).filter((id) => id !== 'n1');
+    const missing = cluster.replicasOf(key).filter((id) => id !== 'n1');
     for (const answer of [cluster.get('n1', key, { level }), cluster.put('n1', key, 'w', { level })]) {
       t.is(answer.replies.length, 1, 'answered in the same event loop iteration');
       t.like(cluster.error(answer), { ...COMMON, code: 'UNAVAILABLE', received: 1, missing });
@@ -92,7 +92,7 @@ for (const policy of ['PA/EC', 'PA/EL'] as const) {
     test(`${policy}: an isolated node serves ${level} as degraded and eventual`, (t) => {
       const { cluster, key } = without(['n2', 'n3'], { policy });
       const write = cluster.mutated(cluster.put('n1', key, 'w', { level, form }));
-      const missing = cluster.homes(key).filter((id) => id !== 'n1');
+      const missing = cluster.replicasOf(key).filter((id) => id !== 'n1');
       t.like(write.receipt, { degraded: true, guarantee: 'eventual', acks: 1, durableCopies: 1, missing });
       const read = cluster.value(cluster.get('n1', key, { level }));
       t.is(text(read.value), 'w');

@@ -1,7 +1,7 @@
 /** Tests the batching of one event loop iteration's reads and writes into frames. */
 import test from 'ava';
 import { ATTEMPT_TIMEOUT_MS, LARGE_VALUE_BYTES } from '../../../src/core/defaults.js';
-import type { FollowFrame } from '../../../src/ports/peers.js';
+import type { OwnerWriteFrame } from '../../../src/ports/peers.js';
 import { text } from '../../core/register/operations.js';
 import { isAccept, type Sent } from '../fake-network.js';
 import { TestCluster, type Answer } from '../test-cluster.js';
@@ -20,9 +20,9 @@ function putAll(cluster: TestCluster, keys: readonly string[], value: string): A
   return keys.map((key) => cluster.put('n1', key, value, { level: 'QUORUM' }));
 }
 
-function followsTo(cluster: TestCluster, node: string): FollowFrame[] {
-  const isFollow = ({ to, frame }: Sent): boolean => to === node && frame.kind === 'follow';
-  return cluster.network.log.filter(isFollow).map(({ frame }) => frame as FollowFrame);
+function ownerWritesTo(cluster: TestCluster, node: string): OwnerWriteFrame[] {
+  const isOwnerWrite = ({ to, frame }: Sent): boolean => to === node && frame.kind === 'ownerWrite';
+  return cluster.network.log.filter(isOwnerWrite).map(({ frame }) => frame as OwnerWriteFrame);
 }
 
 test('a batch of writes is sent to both peers as the same encoded frame', (t) => {
@@ -31,10 +31,10 @@ test('a batch of writes is sent to both peers as the same encoded frame', (t) =>
   const answers = putAll(cluster, keys, 'v');
   for (const answer of answers)
     t.like(cluster.mutated(answer).receipt, { guarantee: 'linearizable', rounds: 1, acks: 2, durableCopies: 2 });
-  const [first, ...more] = followsTo(cluster, 'n2');
+  const [first, ...more] = ownerWritesTo(cluster, 'n2');
   t.is(first?.messages.length, MANY);
   t.deepEqual(more, []);
-  t.is(followsTo(cluster, 'n3')[0]?.packed, first?.packed);
+  t.is(ownerWritesTo(cluster, 'n3')[0]?.packed, first?.packed);
   cluster.timeline.settle();
   for (const { store } of cluster.members.values()) t.is(text(store.records.get(keys[0]!)?.state?.value ?? null), 'v');
 });
@@ -44,7 +44,7 @@ test('several writes of one key in a frame are applied in order, each under its 
   const [key] = keysOf(cluster, 1);
   const answers = putAll(cluster, [key!, key!, key!], 'v').map((answer) => cluster.mutated(answer));
   t.is(new Set(answers.map(({ accepted }) => accepted.sub)).size, 3);
-  t.is(followsTo(cluster, 'n2').length, 1);
+  t.is(ownerWritesTo(cluster, 'n2').length, 1);
 });
 
 test('concurrent large and small writes to one key are logged in the order they were applied', (t) => {
@@ -101,7 +101,7 @@ test('with one replica down, a write waits until the lagging replica accepts the
 test('writes in a lost frame are retried individually with the same operation IDs', (t) => {
   const cluster = new TestCluster();
   const keys = keysOf(cluster, 3);
-  cluster.network.passes = ({ frame }) => frame.kind !== 'follow';
+  cluster.network.passes = ({ frame }) => frame.kind !== 'ownerWrite';
   const answers = putAll(cluster, keys, 'v').map((answer) => cluster.mutated(answer));
   for (const { receipt } of answers) t.true(receipt.replayed || receipt.rounds > 1);
   cluster.network.passes = () => true;
@@ -132,24 +132,24 @@ test('a batch of reads queries one peer in one frame, and only mismatches are re
 
 test('each peer receives one frame with the keys that it replicates', (t) => {
   const cluster = new TestCluster({ nodes: ['n1', 'n2', 'n3', 'n4', 'n5'] });
-  const homes = [
+  const replicas = [
     ['n1', 'n2'],
     ['n1', 'n3'],
     ['n1', 'n4'],
     ['n1', 'n5'],
     ['n1', 'n2'],
   ];
-  const keys = homes.map((first) => cluster.key(...first));
+  const keys = replicas.map((first) => cluster.key(...first));
   for (const key of keys) cluster.written('n1', key, 'before', 'ALL');
   cluster.timeline.settle();
   cluster.network.log.length = 0;
   for (const answer of putAll(cluster, keys, 'v')) cluster.mutated(answer);
   const sent = cluster.network.log.flatMap(({ to, frame }) =>
-    frame.kind === 'follow' ? [{ to, keys: frame.messages.map(({ key }) => key) }] : [],
+    frame.kind === 'ownerWrite' ? [{ to, keys: frame.messages.map(({ key }) => key) }] : [],
   );
   const kept = ['n2', 'n3', 'n4', 'n5'].map((to) => ({
     to,
-    keys: keys.filter((key) => cluster.homes(key).includes(to)),
+    keys: keys.filter((key) => cluster.replicasOf(key).includes(to)),
   }));
   t.deepEqual(
     sent.sort((a, b) => (a.to < b.to ? -1 : 1)),
@@ -183,5 +183,5 @@ test('quorum reads are spread evenly over the other replicas in a cluster with m
   for (unit = 0; unit < 1; unit += 1 / 64) cluster.value(cluster.get('n1', key!, { level: 'QUORUM' }));
   const readsOf = (peer: string) =>
     cluster.network.log.filter(({ to, frame }) => to === peer && frame.kind === 'compare').length;
-  t.deepEqual(cluster.homes(key!).slice(1).map(readsOf), [32, 32]);
+  t.deepEqual(cluster.replicasOf(key!).slice(1).map(readsOf), [32, 32]);
 });

@@ -15,7 +15,7 @@ test('the first write of a key takes two round trips, and the next write by the 
   cluster.timeline.settle();
   cluster.network.log.length = 0;
   t.like(cluster.written('n1', key, 'b').receipt, { rounds: 1, guarantee: 'linearizable', coordinator: 'n1' });
-  t.deepEqual(cluster.requestKinds(), ['follow']);
+  t.deepEqual(cluster.requestKinds(), ['ownerWrite']);
   t.like(cluster.of('n1').node.stats(), { ownerRounds: 1, slowRounds: 1 });
 });
 
@@ -84,7 +84,7 @@ test('a large value is not proposed again while replicas are still writing it to
   }
   cluster.timeline.settle();
   t.is(cluster.mutated(answer).receipt.rounds, 1);
-  t.deepEqual(cluster.requestKinds(), ['follow']);
+  t.deepEqual(cluster.requestKinds(), ['ownerWrite']);
 });
 
 test('a burst of new keys is not proposed again while replicas are still processing it', (t) => {

@@ -7,7 +7,7 @@ import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
 import type { Caller } from '../../../src/ports/kv.js';
 import { text } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
-import { keeper } from '../users/user-registry-fixture.js';
+import { createRegistry } from '../users/user-registry-fixture.js';
 
 const ALL: Grants = { read: [''], write: [''], admin: [] };
 
@@ -31,7 +31,7 @@ test('the local read fast path requires read permission and is disabled by rate 
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const read = readOf(cluster.key('n1'));
   cluster.written('n1', read.key, 'v');
-  const guarded = new AuthorizedKv(cluster.of('n1').node, keeper());
+  const guarded = new AuthorizedKv(cluster.of('n1').node, createRegistry());
   const as = (grants: Grants | undefined): Caller => ({ client: '', connection: '', who: { name: 'ada', grants } });
   t.is(text(guarded.tryLocalRead(read, as(ALL))!.value), 'v');
   t.is(guarded.tryLocalRead(read, as({ ...ALL, read: ['other/'] })), undefined);

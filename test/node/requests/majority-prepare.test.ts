@@ -97,15 +97,15 @@ test('the majority consists of the nearest peers, without another primary unless
 });
 
 test('all replicas are asked if the peers are far or unreachable, or for a while after this node was late', (t) => {
-  const homes = ['a', 'b', 'c'];
-  t.is(quorumsOf({ b: 80, c: 90 }).of(homes), homes);
-  t.is(quorumsOf({}).of(homes), homes);
+  const replicas = ['a', 'b', 'c'];
+  t.is(quorumsOf({ b: 80, c: 90 }).of(replicas), replicas);
+  t.is(quorumsOf({}).of(replicas), replicas);
   let nowMs = 0;
   const quorums = quorumsOf({ b: 1, c: 2 }, { monotonicMs: () => nowMs });
   quorums.wasLate('a');
-  t.is(quorums.of(homes), homes);
+  t.is(quorums.of(replicas), replicas);
   nowMs = 1_000;
-  t.deepEqual(quorums.of(homes), ['a', 'b']);
+  t.deepEqual(quorums.of(replicas), ['a', 'b']);
 });
 
 test('a peer whose clock is too far behind is not chosen', (t) => {

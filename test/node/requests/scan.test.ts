@@ -62,7 +62,7 @@ class Walk {
   readonly inDoubt = new Set<string>();
   #cut: string | undefined;
   readonly #range: KeyRange = { from: '', to: '', reverse: false };
-  readonly #merge = new ScanMerge(NODES, this.#range, (one) => this.cluster.homes(one));
+  readonly #merge = new ScanMerge(NODES, this.#range, (one) => this.cluster.replicasOf(one));
 
   constructor(silent: string | undefined) {
     // QUORUM guarantees to find only values that two of the three replicas hold.

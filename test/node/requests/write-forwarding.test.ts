@@ -76,7 +76,7 @@ test('the owner refuses a late write without a round, and then assigns it an id'
   cluster.network.log.length = 0;
   t.is(cluster.error(cluster.mutate('n2', key, late)).code, 'TOO_OLD');
   cluster.mutated(cluster.mutate('n2', key, attemptsAfter(2, late).first));
-  t.deepEqual(cluster.requestKinds(), ['forward', 'forward', 'follow']);
+  t.deepEqual(cluster.requestKinds(), ['forward', 'forward', 'ownerWrite']);
 });
 
 test('a write with an assigned id is not repeated by a takeover or a retry', (t) => {

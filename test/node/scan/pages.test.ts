@@ -177,8 +177,8 @@ test('a page is read again if the policy changes while it waits for a single key
   cluster.timeline.settle();
   cluster.network.passes = () => true;
   cluster.of('n2').node.changePolicy('PA/EL', () => undefined);
-  for (let step = 0; step < 200 && node.stand.policy !== 'PA/EL'; step += 1) cluster.timeline.advance(5);
-  t.deepEqual([node.stand.policy, answer.replies], ['PA/EL', []]);
+  for (let step = 0; step < 200 && node.policyState.policy !== 'PA/EL'; step += 1) cluster.timeline.advance(5);
+  t.deepEqual([node.policyState.policy, answer.replies], ['PA/EL', []]);
   store.holdReads = false;
   store.release();
   t.like((cluster.reply(answer) as PageReply).items[0], { receipt: { policy: 'PA/EL', guarantee: 'quorum' } });

@@ -44,7 +44,7 @@ function batched(cluster: TestCluster, keys: readonly string[]): Found {
 
 /** Merges the key lists of all nodes but n1, and reads only the doubtful keys, as the SDK does for an offset. */
 function merged({ cluster, range, limit }: Reading): Found {
-  const merge = new ScanMerge([...cluster.members.keys()].slice(1), range, (key) => cluster.homes(key));
+  const merge = new ScanMerge([...cluster.members.keys()].slice(1), range, (key) => cluster.replicasOf(key));
   const found: Found = [];
   while (!merge.isDone) {
     for (const node of merge.awaitingPage) {
@@ -55,7 +55,7 @@ function merged({ cluster, range, limit }: Reading): Found {
       merge.add(node, page);
     }
     for (let next = merge.next(); next !== undefined; next = merge.next())
-      found.push(...(next.sure ? [[next.key, undefined] as const] : batched(cluster, [next.key])));
+      found.push(...(next.isConfirmed ? [[next.key, undefined] as const] : batched(cluster, [next.key])));
   }
   return found;
 }
@@ -77,7 +77,7 @@ const PATHS: Record<string, (reading: Reading) => Found> = {
 function writeRandomly(cluster: TestCluster, random: Prng): void {
   // The first half of the keys is seldom written, so that it keeps a deleted span.
   for (const key of KEYS.filter((_, at) => random.chance(at < KEYS.length / 2 ? 0.03 : 0.5))) {
-    const [via, ...others] = cluster.homes(key);
+    const [via, ...others] = cluster.replicasOf(key);
     const stale = random.chance(0.25) ? random.pick(others) : undefined;
     cluster.network.passes = ({ to }) => to !== stale;
     const ttlMs = random.pick([0, SHORT_TTL_MS, SHORT_TTL_MS, 3_600_000]);

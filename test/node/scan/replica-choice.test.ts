@@ -18,12 +18,12 @@ for (const [size, replicas] of [
     const ring = new Ring({ nodes, replicas });
     const chooser = new ReplicaChooser(ring);
     const levels = fc.constantFrom('ONE' as const, 'QUORUM' as const, 'ALL' as const);
-    const count = (homes: readonly string[], among: readonly string[]): number =>
-      homes.filter((node) => among.includes(node)).length;
+    const count = (replicas: readonly string[], among: readonly string[]): number =>
+      replicas.filter((node) => among.includes(node)).length;
     fc.assert(
       fc.property(fc.shuffledSubarray(nodes, { minLength: 1 }), levels, fc.boolean(), (usable, level, asksAll) => {
         const covers = (among: readonly string[]): boolean =>
-          ring.callersHomes.every((homes) => count(homes, among) >= requiredReplicas(level, replicas));
+          ring.userReplicaSets.every((replicaIds) => count(replicaIds, among) >= requiredReplicas(level, replicas));
         const choice = chooser.choose(usable, level, asksAll);
         const { asked, spares, missing } = choice;
         t.is(chooser.choose([...usable], level, asksAll), choice);
@@ -34,8 +34,8 @@ for (const [size, replicas] of [
         t.is(choice.isMirrored, size === replicas);
         if (asksAll) t.deepEqual(asked, usable);
         else for (const peer of asked.slice(1)) t.false(covers(asked.filter((node) => node !== peer)));
-        for (const homes of ['a', 'b', 'c'].map((key) => ring.homeReplicas(key)))
-          t.is(choice.withoutMajority.has(homes), count(homes, usable) <= replicas / 2);
+        for (const replicaIds of ['a', 'b', 'c'].map((key) => ring.replicasOf(key)))
+          t.is(choice.withoutMajority.has(replicaIds), count(replicaIds, usable) <= replicas / 2);
       }),
       { numRuns: 60 },
     );

@@ -8,7 +8,7 @@ import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
 import { requestBatches } from '../../adapters/wire/arbitrary-frames.js';
 import { FakeKv } from '../../adapters/transport-harness.js';
 import { fc } from '../../property-testing.js';
-import { hash, keeper, known } from './user-registry-fixture.js';
+import { hash, createRegistry, known } from './user-registry-fixture.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 
@@ -33,7 +33,7 @@ const mutated = fc
 test('no valid or mutated frame gives a user access to keys outside its permissions', (t) => {
   t.timeout(300_000);
   const inner = new FakeKv();
-  const users = keeper({ known: known(ADA) });
+  const users = createRegistry({ known: known(ADA) });
   const guarded = new AuthorizedKv(inner, users);
   const who = users.identify({ token: 'ada:secret', certificate: undefined });
   if ('code' in who) return t.fail();
@@ -92,7 +92,7 @@ test('a cached permission check does not authorize other keys, actions or users'
 
 test('an increment needs both read and write permission', (t) => {
   const inner = new FakeKv();
-  const users = keeper({ known: known({ ...ADA, read: ['both', 'read'], write: ['both', 'write'] }) });
+  const users = createRegistry({ known: known({ ...ADA, read: ['both', 'read'], write: ['both', 'write'] }) });
   const who = users.identify({ token: 'ada:secret', certificate: undefined });
   if ('code' in who) return t.fail();
   const operation = makeOperation(

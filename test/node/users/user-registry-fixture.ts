@@ -15,7 +15,7 @@ export function known(...users: readonly User[]): string {
 let minted = 0;
 
 /** A user registry for tests, empty by default. The root token is `root:secret`, and new tokens end in `made`. */
-export function keeper(given: Partial<UserRegistryDeps> = {}): UserRegistry {
+export function createRegistry(given: Partial<UserRegistryDeps> = {}): UserRegistry {
   return new UserRegistry({
     own: new FakeKv(),
     mint: () => ({ time: (minted += 1), node: 'n1', incarnation: '0123456789abcdef', sub: 0 }),

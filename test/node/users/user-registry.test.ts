@@ -7,7 +7,7 @@ import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
 import type { UserRegistry } from '../../../src/node/users/user-registry.js';
 import { FakeKv } from '../../adapters/transport-harness.js';
 import { FakeClock } from '../../client/fake-clock.js';
-import { hash, keeper, known } from './user-registry-fixture.js';
+import { hash, createRegistry, known } from './user-registry-fixture.js';
 
 const ADA = { action: 'add', name: 'ada', grants: { read: ['a'], write: [], admin: [] } } as const;
 const NOBODY = { token: undefined, certificate: undefined };
@@ -24,10 +24,10 @@ function isServed(users: UserRegistry, token?: string): boolean {
 }
 
 test('a cluster without users allows all access, unless other hosts can reach the node', (t) => {
-  t.true(isServed(keeper()));
-  t.like(keeper({ isExposed: true }).identify(NOBODY), { code: 'UNAUTHENTICATED' });
+  t.true(isServed(createRegistry()));
+  t.like(createRegistry({ isExposed: true }).identify(NOBODY), { code: 'UNAUTHENTICATED' });
   for (const isExposed of [true, false]) {
-    const users = keeper({ isExposed, known: known() });
+    const users = createRegistry({ isExposed, known: known() });
     t.true(isServed(users, 'root:secret'));
     t.false('code' in users.identify({ token: undefined, certificate: 'root' }));
     for (const token of ['root:other', 'root:', 'secret', ':', ''])
@@ -37,7 +37,7 @@ test('a cluster without users allows all access, unless other hosts can reach th
 
 test('an unchanged user list is rarely reloaded: twice a minute if there are no users', async (t) => {
   const [own, clock] = [new FakeKv(), new FakeClock()];
-  const users = keeper({ own, clock });
+  const users = createRegistry({ own, clock });
   users.start();
   for (let beats = 0; beats < 600; beats += 1) {
     users.heard(0);
@@ -54,7 +54,7 @@ test('an unchanged user list is rarely reloaded: twice a minute if there are no 
 
 test('a node reloads the user list immediately when a peer reports a newer epoch', (t) => {
   const own = new FakeKv();
-  const [here, there] = [keeper({ own }), keeper({ own })];
+  const [here, there] = [createRegistry({ own }), createRegistry({ own })];
   const token = changed(here, ADA)!;
   t.true(isServed(there), 'the node has not received the new epoch yet');
   there.heard(here.epoch);
@@ -67,7 +67,7 @@ test('until the user list is loaded, a node serves only root and returns retryab
   const [own, clock] = [new FakeKv(), new FakeClock()];
   const error = { code: 'UNAVAILABLE', message: 'not yet', definite: true, retryable: true } as const;
   own.override = { kind: 'error', error };
-  const users = keeper({ own, clock, known: 'torn' });
+  const users = createRegistry({ own, clock, known: 'torn' });
   users.start();
   const inner = new FakeKv();
   const ask = (token?: string): Reply | undefined => {
@@ -91,7 +91,7 @@ test('until the user list is loaded, a node serves only root and returns retryab
 test('removing the last user keeps authentication on until it is explicitly disabled', (t) => {
   const own = new FakeKv();
   for (const isExposed of [false, true]) {
-    const users = keeper({ own, isExposed });
+    const users = createRegistry({ own, isExposed });
     changed(users, ADA);
     t.regex(changed(users, { action: 'open' })!, /still has users \(1\): remove them first/);
     changed(users, { action: 'remove', name: 'ada' });
@@ -115,9 +115,9 @@ class SlowKv implements Kv {
 
 test('a delayed read of the user list does not restore a removed user', (t) => {
   const own = new FakeKv();
-  const token = changed(keeper({ own }), ADA)!;
+  const token = changed(createRegistry({ own }), ADA)!;
   const slow = new SlowKv(own);
-  const users = keeper({ own: slow });
+  const users = createRegistry({ own: slow });
   const goOn = (): void => slow.waiting.splice(0).forEach((answer) => answer());
   users.confirm(() => undefined);
   goOn();
@@ -135,7 +135,7 @@ test('an unknown user and a wrong token take the same work and produce the same 
   const hashed: string[] = [];
   const tokens = { make: () => '', hash: (token: string) => (hashed.push(token), hash(token)) };
   const ada = { name: 'ada', read: ['a'], write: [], admin: [], token: hash('ada:secret') };
-  const users = keeper({ tokens, known: known(ada) });
+  const users = createRegistry({ tokens, known: known(ada) });
   const [wrong, unknown] = ['ada:other', 'eve:other'].map((token) => users.identify({ token, certificate: undefined }));
   t.deepEqual(hashed, ['ada:other', 'eve:other']);
   const said = (who: typeof wrong): string => (who as ErrorDetails).message.replace(/ada|eve/, 'NAME');

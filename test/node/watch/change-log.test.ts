@@ -17,7 +17,7 @@ function changed(log: ChangeLog, keys: readonly string[]): void {
     writes += 1;
     return { key, record: { ...emptyRecord(NO_BALLOT), accepted: ballot(writes) } };
   });
-  log.took({ records, notes: [] });
+  log.took({ records, metadata: [] });
 }
 
 interface Reader {
@@ -127,9 +127,9 @@ test('a watcher that falls behind the history is closed, and an idle one gets it
 test('a watcher that joins while all others on its key range apply backpressure receives later changes', async (t) => {
   const clock = new FakeClock();
   const log = new ChangeLog(PROCESS, clock);
-  let hasRoom = true;
-  reader(log, '', undefined, () => hasRoom);
-  hasRoom = false;
+  let hasCapacity = true;
+  reader(log, '', undefined, () => hasCapacity);
+  hasCapacity = false;
   changed(log, ['before']);
   const late = reader(log);
   changed(log, ['after']);

@@ -17,15 +17,15 @@ import { formatBallot } from './transcript.js';
 type DiskOf = (node: string) => Durable;
 
 export class EpochChecker {
-  #homes = NO_PLACEMENT;
+  #placement = NO_PLACEMENT;
   /** The ballots that each replica had durably accepted when it switched policy, by epoch, node and key. */
   readonly #held = new Map<number, Map<string, ReadonlyMap<string, Ballot>>>();
   readonly #settled = new Set<number>();
   /** The node and epoch pairs already recorded, so that resuming a policy change does not count as another switch. */
   readonly #switched = new Set<string>();
 
-  use(homes: ReplicaPlacement): void {
-    this.#homes = homes;
+  use(placement: ReplicaPlacement): void {
+    this.#placement = placement;
   }
 
   /** Stops tracking the ballots of a node that lost its disk. */
@@ -33,11 +33,11 @@ export class EpochChecker {
     for (const held of this.#held.values()) held.delete(node);
   }
 
-  stood(node: string, { epoch, settled }: PolicyState, diskOf: DiskOf): void {
-    if (!settled) this.#noteHeld(node, epoch, diskOf);
+  policyStateChanged(node: string, { epoch, settled }: PolicyState, diskOf: DiskOf): void {
+    if (!settled) this.#recordHeld(node, epoch, diskOf);
     else if (this.#held.has(epoch) && !this.#settled.has(epoch)) {
       this.#settled.add(epoch);
-      for (const key of this.#homes.keys) this.#isSettled(epoch, key, diskOf);
+      for (const key of this.#placement.keys) this.#isSettled(epoch, key, diskOf);
     }
   }
 
@@ -62,22 +62,26 @@ export class EpochChecker {
       // Skip the durability check for membership replies from non-voting nodes, which are not yet allowed to write to
       // disk.
       const told =
-        reply.kind === 'seats' && reply.votes ? reply.seats : reply.kind === 'policy' ? reply.stand : undefined;
+        reply.kind === 'membership' && reply.votes
+          ? reply.config
+          : reply.kind === 'policy'
+            ? reply.policyState
+            : undefined;
       if (told === undefined) continue;
-      const { stand, seats } = decodeMetadata(disk.notes('meta', METADATA_ENTRIES_MAX), 'PC/EC');
-      const { epoch } = reply.kind === 'seats' ? seats : stand;
+      const { policyState, membershipConfig } = decodeMetadata(disk.metadata('meta', METADATA_ENTRIES_MAX), 'PC/EC');
+      const { epoch } = reply.kind === 'membership' ? membershipConfig : policyState;
       if (epoch >= told.epoch) continue;
       const what = `${node} announced epoch ${told.epoch}, but its disk has ${epoch}`;
       throw new Violation('an epoch is durable before it is announced', what);
     }
   }
 
-  #noteHeld(node: string, epoch: number, diskOf: DiskOf): void {
+  #recordHeld(node: string, epoch: number, diskOf: DiskOf): void {
     if (this.#switched.has(`${node} ${epoch}`)) return;
     this.#switched.add(`${node} ${epoch}`);
     const held = this.#held.get(epoch) ?? new Map<string, ReadonlyMap<string, Ballot>>();
     this.#held.set(epoch, held);
-    const keys = this.#homes.keys.filter((key) => this.#homes.of(key).includes(node));
+    const keys = this.#placement.keys.filter((key) => this.#placement.of(key).includes(node));
     held.set(node, new Map(keys.map((key) => [key, diskOf(node).synced(key)?.accepted ?? NO_BALLOT])));
   }
 
@@ -85,12 +89,12 @@ export class EpochChecker {
     const held = [...(this.#held.get(epoch)?.values() ?? [])]
       .map((ballots) => ballots.get(key) ?? NO_BALLOT)
       .reduce(maxBallot, NO_BALLOT);
-    const homes = this.#homes.of(key);
-    const holding = homes.filter((home) => {
-      const { floor } = diskOf(home);
-      return compareBallots(maxBallot(diskOf(home).synced(key)?.accepted ?? NO_BALLOT, floor), held) >= 0;
+    const replicas = this.#placement.of(key);
+    const holding = replicas.filter((replica) => {
+      const { floor } = diskOf(replica);
+      return compareBallots(maxBallot(diskOf(replica).synced(key)?.accepted ?? NO_BALLOT, floor), held) >= 0;
     });
-    if (holding.length >= majority(homes.length)) return;
+    if (holding.length >= majority(replicas.length)) return;
     const what = `the policy change of epoch ${epoch} is marked as complete, but ballot ${formatBallot(held)} of ${key} is not on a majority: it is held by ${holding.join() || 'no replica'}`;
     throw new Violation('a stronger policy takes effect only after the replicas are synchronized', what);
   }

@@ -11,7 +11,7 @@ import {
   type Ballot,
 } from '../../../src/core/register/ballot.js';
 import { lwwState } from '../../../src/core/register/mutation.js';
-import type { FollowMessage } from '../../../src/core/register/owner-path.js';
+import type { OwnerWriteMessage } from '../../../src/core/register/owner-path.js';
 import type {
   AcceptMessage,
   PeerMessage,
@@ -39,7 +39,7 @@ import { Violation } from './violation.js';
 import { formatBallot } from './transcript.js';
 import { WriteOrderChecker } from './write-order-checker.js';
 
-const NOTHING: Durable = { floor: NO_BALLOT, synced: () => undefined, notes: () => [], hintsSoFar: [] };
+const NOTHING: Durable = { floor: NO_BALLOT, synced: () => undefined, metadata: () => [], hintsSoFar: [] };
 const FORGOTTEN = emptyRecord(NO_BALLOT);
 
 export class InvariantChecker implements Observer {
@@ -47,8 +47,8 @@ export class InvariantChecker implements Observer {
   /** The ballot that created each version, if it was observed in a frame or on a disk. */
   readonly #originBallots = new Map<string, Ballot>();
   #diskOf: (node: string) => Durable = () => NOTHING;
-  #homes = NO_PLACEMENT;
-  #disks: Disks = { nodes: [], of: this.#diskOf, forgetful: new Set(), holds: () => false };
+  #placement = NO_PLACEMENT;
+  #disks: Disks = { nodes: [], of: this.#diskOf, recovering: new Set(), holds: () => false };
   readonly #epochs = new EpochChecker();
   readonly #writeOrder = new WriteOrderChecker();
   readonly ranges = new RangeChecker((node, key) => this.#highestDurable(node, key));
@@ -64,16 +64,16 @@ export class InvariantChecker implements Observer {
   readonly #unreached = new Set<string>();
   highestBallotTime = 0;
 
-  use(diskOf: (node: string) => Durable, homes: ReplicaPlacement): void {
+  use(diskOf: (node: string) => Durable, placement: ReplicaPlacement): void {
     this.#diskOf = diskOf;
-    this.#homes = homes;
+    this.#placement = placement;
     this.#disks = {
-      nodes: homes.nodes,
+      nodes: placement.nodes,
       of: diskOf,
-      forgetful: this.#nodesWithLostDisk,
+      recovering: this.#nodesWithLostDisk,
       holds: (...what) => this.#holds(...what),
     };
-    this.#epochs.use(homes);
+    this.#epochs.use(placement);
   }
 
   synced(
@@ -85,7 +85,7 @@ export class InvariantChecker implements Observer {
   ): void {
     if (compareBallots(floors.after, floors.before) < 0)
       throw fell('the floor', node, key, floors.before, floors.after);
-    const votes = this.#homes.keeps(node, key);
+    const votes = this.#placement.keeps(node, key);
     const left = after ?? FORGOTTEN;
     if (before !== undefined) {
       if (votes) this.#neverFalls(node, key, before, left, floors.after);
@@ -94,7 +94,7 @@ export class InvariantChecker implements Observer {
     if (after === null) return;
     this.highestBallotTime = Math.max(this.highestBallotTime, after.promised.time);
     this.lineage.synced(node, key, before, after);
-    if (key === MEMBERSHIP_KEY && after.accepted.node === node) this.#seatsWritten(node, before, after);
+    if (key === MEMBERSHIP_KEY && after.accepted.node === node) this.#membershipWritten(node, before, after);
     if (after.state !== null) this.#oneState(key, after.accepted, after.state);
     if (isNone(after.accepted) !== (after.state === null)) {
       throw new Violation('every accepted ballot has a state', `${node} ${key}: ${formatBallot(after.accepted)}`);
@@ -111,9 +111,10 @@ export class InvariantChecker implements Observer {
     if (this.#unreached.has(node)) this.lineage.leftUnreached(node, key);
   }
 
-  #seatsWritten(writer: string, before: ReplicaRecord | undefined, after: ReplicaRecord): void {
-    for (const node of keepersIn(before)) if (this.#homes.reaches?.(writer, node) === false) this.#unreached.add(node);
-    for (const node of keepersIn(after)) this.#unreached.delete(node);
+  #membershipWritten(writer: string, before: ReplicaRecord | undefined, after: ReplicaRecord): void {
+    for (const node of membersIn(before))
+      if (this.#placement.reaches?.(writer, node) === false) this.#unreached.add(node);
+    for (const node of membersIn(after)) this.#unreached.delete(node);
   }
 
   /** Whether any disk was wiped or restored from a snapshot. */
@@ -146,13 +147,13 @@ export class InvariantChecker implements Observer {
     }
   }
 
-  stood(node: string, stand: PolicyState): void {
-    this.#writeOrder.policyStored(stand);
-    this.#epochs.stood(node, stand, this.#diskOf);
+  policyStateChanged(node: string, policyState: PolicyState): void {
+    this.#writeOrder.policyStored(policyState);
+    this.#epochs.policyStateChanged(node, policyState, this.#diskOf);
   }
 
   requested(_from: string, _to: string, frame: RequestFrame | Heartbeat): void {
-    if (frame.kind === 'follow') for (const message of frame.messages) this.lineage.followed(message);
+    if (frame.kind === 'ownerWrite') for (const message of frame.messages) this.lineage.ownerWriteSent(message);
     if (frame.kind === 'write')
       for (const { key, operation, base } of frame.messages)
         this.#sent({ kind: 'accept', key, ballot: operation.id, state: lwwState(operation), base });
@@ -171,7 +172,7 @@ export class InvariantChecker implements Observer {
     this.#epochs.answered(from, request, frame, epoch);
     if (!isRefusal(frame)) this.#nodesWithLostDisk.delete(from);
     if (
-      request.kind === 'follow' ||
+      request.kind === 'ownerWrite' ||
       request.kind === 'create' ||
       request.kind === 'compare' ||
       request.kind === 'write'
@@ -197,12 +198,12 @@ export class InvariantChecker implements Observer {
       reply.receipt?.durableCopies === 1 && reply.receipt.replicas.some((one) => this.#nodesWithLostDisk.has(one));
     if (!isGone) this.lineage.answered(node, request.key, reply, held);
     if (request.kind === 'mutate' && reply.kind === 'error' && !reply.error.definite) {
-      const homes = this.#homes.of(request.key);
-      for (const one of homes.includes(node) ? [node] : homes)
+      const replicas = this.#placement.of(request.key);
+      for (const one of replicas.includes(node) ? [node] : replicas)
         this.lineage.attempted(one, request.key, request.operation.id);
     }
     this.#writeOrder.answered(request, reply);
-    checkReceipt(node, request.key, reply, this.#disks, this.#homes);
+    checkReceipt(node, request.key, reply, this.#disks, this.#placement);
   }
 
   /** Checks each item of a page like the reply to a get. */
@@ -217,8 +218,8 @@ export class InvariantChecker implements Observer {
     // A lost disk cannot be checked, so trust the node's earlier acknowledgement.
     if (this.#nodesWithLostDisk.has(node)) return true;
     const accepted = this.#highestDurable(node, key);
-    const birth = this.#originBallots.get(birthName(key, version));
-    return birth === undefined ? accepted.time >= version.time : compareBallots(accepted, birth) >= 0;
+    const originBallot = this.#originBallots.get(originKey(key, version));
+    return originBallot === undefined ? accepted.time >= version.time : compareBallots(accepted, originBallot) >= 0;
   }
 
   /** The highest ballot that the node's disk has accepted for the key, even if the record was removed since. */
@@ -238,7 +239,7 @@ export class InvariantChecker implements Observer {
         state.version.incarnation === ballot.incarnation &&
         state.version.sub === ballot.sub
       )
-        this.#originBallots.set(birthName(key, state.version), ballot);
+        this.#originBallots.set(originKey(key, state.version), ballot);
     } else if (!sameState(known, state)) {
       throw new Violation('one state per ballot', `${key} has two different states for ballot ${formatBallot(ballot)}`);
     }
@@ -266,9 +267,13 @@ export class InvariantChecker implements Observer {
    */
   #isHandedOver(node: string, key: string, epoch: number): boolean {
     const disk = this.#diskOf(node);
-    if (this.#homes.keeps(node, key) || !this.#droppedBallots.has(`${node} ${key}`) || disk.synced(key) !== undefined)
+    if (
+      this.#placement.keeps(node, key) ||
+      !this.#droppedBallots.has(`${node} ${key}`) ||
+      disk.synced(key) !== undefined
+    )
       return false;
-    return decodeMetadata(disk.notes('meta', METADATA_ENTRIES_MAX), 'PC/EC').seats.epoch > epoch;
+    return decodeMetadata(disk.metadata('meta', METADATA_ENTRIES_MAX), 'PC/EC').membershipConfig.epoch > epoch;
   }
 
   /** Checks that the ballots in a replica's reply about one key are already on its disk (docs/protocol.md rule 3). */
@@ -317,15 +322,15 @@ export class InvariantChecker implements Observer {
 /**
  * Returns the nodes in a stored membership configuration, or an empty list if it does not assign key ranges to nodes.
  */
-function keepersIn(record: ReplicaRecord | undefined): readonly string[] {
+function membersIn(record: ReplicaRecord | undefined): readonly string[] {
   const value = record?.state?.value;
   return value == null ? [] : ((JSON.parse(new TextDecoder().decode(value)) as MembershipConfig).layout?.nodes ?? []);
 }
 
 /** Returns the lowest ballot that a replica must hold to acknowledge this message. */
-function ballotNamedBy(message: FollowMessage | ReadMessage | WriteMessage | AcceptMessage): Ballot {
+function ballotNamedBy(message: OwnerWriteMessage | ReadMessage | WriteMessage | AcceptMessage): Ballot {
   if (message.kind === 'accept') return message.ballot;
-  if (message.kind === 'follow') return successor(message.parent);
+  if (message.kind === 'ownerWrite') return successor(message.parent);
   return message.kind === 'read' ? message.known : message.operation.id;
 }
 
@@ -334,7 +339,7 @@ function isRefusal(frame: ReplyFrame): boolean {
   return frame.kind === 'agreed' && frame.exceptions.length > 0;
 }
 
-function birthName(key: string, version: Version): string {
+function originKey(key: string, version: Version): string {
   return `${key} ${version.time} ${version.incarnation} ${version.sub}`;
 }
 

@@ -4,12 +4,12 @@
  * appear (itself or through a descendant) in a node's log of write conflicts. Ancestry that cannot be observed is
  * assumed, to avoid false positives.
  */
-import { noteCodec } from '../../../src/adapters/disk/metadata-codec.js';
+import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
 import { compareBallots, isNone, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
 import type { Conflict } from '../../../src/core/repair/conflict-ledger.js';
 import { CONCURRENT_WITHIN_MS } from '../../../src/core/defaults.js';
 import type { WindowEntry } from '../../../src/core/register/op-window.js';
-import type { FollowMessage } from '../../../src/core/register/owner-path.js';
+import type { OwnerWriteMessage } from '../../../src/core/register/owner-path.js';
 import type { AcceptMessage } from '../../../src/core/register/peer-message.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { Reply } from '../../../src/core/request.js';
@@ -88,7 +88,7 @@ export class Lineage {
    * Records a fast-path (single round trip) write. Its message carries an operation instead of the resulting state, so
    * its ancestors are taken from the state at its parent ballot.
    */
-  followed({ key, parent }: FollowMessage): void {
+  ownerWriteSent({ key, parent }: OwnerWriteMessage): void {
     const ballot = successor(parent);
     const known = new Set(this.#knownUnder(key, parent));
     known.add(versionName(key, versionOf(ballot, 0)));
@@ -238,7 +238,7 @@ export class Lineage {
 
 /** Returns a disk's conflict ledger: its log of acknowledged writes that lost to a concurrent write. */
 export function conflictsOn(disk: Durable): Conflict[] {
-  return disk.notes('conflict', CONFLICTS_MAX).map(({ bytes }) => noteCodec.unpackConflict(bytes));
+  return disk.metadata('conflict', CONFLICTS_MAX).map(({ bytes }) => metadataCodec.unpackConflict(bytes));
 }
 
 function versionUnderItsOwnBallot({ opTime, opIncarnation }: WindowEntry): Version {

@@ -7,12 +7,12 @@ interface MembershipRequest {
   readonly isMember: boolean;
   /** True if all earlier requests to add or remove this node were already accepted, so none can override this one. */
   readonly isLast: boolean;
-  isTakenOn: boolean;
+  isAccepted: boolean;
 }
 
 export class MembershipRequests {
   /** The latest add or remove request for each node. */
-  readonly #wishes = new Map<string, MembershipRequest>();
+  readonly #requests = new Map<string, MembershipRequest>();
   #hasZones = false;
 
   zonesAccepted(): void {
@@ -21,11 +21,15 @@ export class MembershipRequests {
 
   /** Records a request to add or remove a node. Call the returned function when the cluster accepts it. */
   asked(node: string, isMember: boolean): () => void {
-    const before = this.#wishes.get(node);
-    const wish = { isMember, isLast: before === undefined || (before.isLast && before.isTakenOn), isTakenOn: false };
-    this.#wishes.set(node, wish);
+    const before = this.#requests.get(node);
+    const request = {
+      isMember,
+      isLast: before === undefined || (before.isLast && before.isAccepted),
+      isAccepted: false,
+    };
+    this.#requests.set(node, request);
     return () => {
-      wish.isTakenOn = true;
+      request.isAccepted = true;
     };
   }
 
@@ -37,8 +41,8 @@ export class MembershipRequests {
     if (this.#hasZones && zones === undefined)
       throw new Violation('an accepted membership change is applied', 'the cluster has no zones');
     checkZoneSpread(layout);
-    for (const [node, { isMember, isLast, isTakenOn }] of this.#wishes) {
-      if (!isLast || !isTakenOn || nodes.includes(node) === isMember) continue;
+    for (const [node, { isMember, isLast, isAccepted }] of this.#requests) {
+      if (!isLast || !isAccepted || nodes.includes(node) === isMember) continue;
       const what = `${node} should have ${isMember ? 'joined' : 'left'}, but the members are ${nodes.join()}`;
       throw new Violation('an accepted membership change is applied', what);
     }
@@ -49,7 +53,9 @@ function checkZoneSpread(layout: Layout): void {
   const { zones, replicas } = layout;
   if (zones === undefined) return;
   const wanted = Math.min(replicas, new Set(Object.values(zones)).size);
-  const crowded = new Ring(layout).callersHomes.find((homes) => new Set(homes.map((id) => zones[id])).size < wanted);
+  const crowded = new Ring(layout).userReplicaSets.find(
+    (replicas) => new Set(replicas.map((id) => zones[id])).size < wanted,
+  );
   if (crowded !== undefined)
     throw new Violation('replicas are in distinct zones', `${crowded.join()} in ${JSON.stringify(zones)}`);
 }

@@ -28,5 +28,5 @@ export interface Observer {
   /** Called when a node replies to a client. */
   answered(node: string, request: Request, reply: Reply): void;
   /** Called when a node switches consistency policy, and when the replica synchronization for that switch completes. */
-  stood(node: string, stand: PolicyState): void;
+  policyStateChanged(node: string, policyState: PolicyState): void;
 }

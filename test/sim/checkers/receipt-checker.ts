@@ -1,7 +1,7 @@
 /**
  * Checks each reply's receipt (its claimed consistency and number of copies) against what the disks hold at that time.
  */
-import { noteCodec } from '../../../src/adapters/disk/metadata-codec.js';
+import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
 import type { Reply } from '../../../src/core/request.js';
 import { formatVersion, type Version } from '../../../src/core/register/version.js';
 import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';
@@ -17,7 +17,7 @@ export interface Disks {
    * Nodes that lost their disk and are still recovering. Their earlier acknowledgements cannot be verified and are
    * trusted.
    */
-  readonly forgetful: ReadonlySet<string>;
+  readonly recovering: ReadonlySet<string>;
   /** Whether the node's disk holds this version or a later one. */
   holds(node: string, key: string, version: Version): boolean;
 }
@@ -29,35 +29,38 @@ const HINTS_MAX = 10_000;
 /**
  * Throws if a reply overstates its consistency guarantee, its durable copies or its copies stored for hinted handoff.
  */
-export function checkReceipt(node: string, key: string, reply: Answer, disks: Disks, homes: ReplicaPlacement): void {
+export function checkReceipt(node: string, key: string, reply: Answer, disks: Disks, replicas: ReplicaPlacement): void {
   const { receipt, version } = reply;
   if (receipt === undefined || version === undefined) return;
-  const lie = (what: string): Violation =>
+  const violation = (what: string): Violation =>
     new Violation('receipts are accurate', `${node} answers ${reply.kind} ${key} ${formatVersion(version)}: ${what}`);
   // Skip this check for forwarded replies, because the consistency policy may have changed since the coordinator
   // replied.
   if (receipt.guarantee === 'linearizable' && receipt.coordinator === node && !mayClaim(disks.of(node)))
-    throw lie('the receipt claims linearizability before the policy change has completed');
+    throw violation('the receipt claims linearizability before the policy change has completed');
   if (version.time === 0) return;
-  const holding = homes.of(key).filter((home) => disks.holds(home, key, version));
+  const holding = replicas.of(key).filter((replica) => disks.holds(replica, key, version));
   if (receipt.durableCopies > holding.length)
-    throw lie(
+    throw violation(
       `the receipt claims ${receipt.durableCopies} durable copies, but the version is on ${holding.join() || 'no disk'}`,
     );
   if (reply.kind === 'mutated' || receipt.guarantee === 'linearizable') {
     const without = receipt.replicas.find((replica) => !holding.includes(replica));
-    if (without !== undefined) throw lie(`the receipt lists replica ${without}, whose disk does not hold the version`);
+    if (without !== undefined)
+      throw violation(`the receipt lists replica ${without}, whose disk does not hold the version`);
   }
   if (receipt.hinted > 0) {
     // During a policy change, nodes delete their hinted-handoff copies and synchronize all replicas instead
     // (docs/protocol.md rule 19). Deleted hints therefore still count as copies until the change completes.
     const isSettled = mayClaim(disks.of(receipt.coordinator));
     const hints = disks.nodes.flatMap((one) =>
-      isSettled && !disks.forgetful.has(one) ? disks.of(one).notes('hint', HINTS_MAX) : disks.of(one).hintsSoFar,
+      isSettled && !disks.recovering.has(one) ? disks.of(one).metadata('hint', HINTS_MAX) : disks.of(one).hintsSoFar,
     );
-    const kept = homes.of(key).filter((home) => holding.includes(home) || isHinted(home, key, version, hints));
+    const kept = replicas
+      .of(key)
+      .filter((replica) => holding.includes(replica) || isHinted(replica, key, version, hints));
     if (kept.length <= receipt.hinted)
-      throw lie(
+      throw violation(
         `the receipt claims ${receipt.hinted} hinted copies, but a copy or hint exists only for ${kept.join()}`,
       );
   }
@@ -65,11 +68,12 @@ export function checkReceipt(node: string, key: string, reply: Answer, disks: Di
 
 /** Whether the disk records the latest policy change as complete. Until then, no reply may claim to be linearizable. */
 function mayClaim(disk: Durable): boolean {
-  return decodeMetadata(disk.notes('meta', METADATA_ENTRIES_MAX), 'PC/EC').stand.settled;
+  return decodeMetadata(disk.metadata('meta', METADATA_ENTRIES_MAX), 'PC/EC').policyState.settled;
 }
 
 function isHinted(target: string, key: string, version: Version, hints: readonly MetadataEntry[]): boolean {
   return hints.some(
-    ({ name, bytes }) => name === `${target}\n${key}` && noteCodec.unpackHint(bytes).state.version.time >= version.time,
+    ({ name, bytes }) =>
+      name === `${target}\n${key}` && metadataCodec.unpackHint(bytes).state.version.time >= version.time,
   );
 }

@@ -5,15 +5,17 @@ import type { SimNode } from '../cluster/sim-node.js';
 import { formatBallot } from './transcript.js';
 
 /** Describes how the replicas differ. Returns undefined if they have converged. */
-export function describeDivergence(key: string, homes: readonly SimNode[]): string | undefined {
-  const [first, ...others] = homes.map(({ disk }) => disk.synced(key));
+export function describeDivergence(key: string, replicas: readonly SimNode[]): string | undefined {
+  const [first, ...others] = replicas.map(({ disk }) => disk.synced(key));
   const same = others.every(
     (other) =>
       compareBallots(first?.accepted ?? NO_BALLOT, other?.accepted ?? NO_BALLOT) === 0 &&
       sameOrNone(first?.state ?? null, other?.state ?? null),
   );
   if (same) return undefined;
-  return homes.map(({ name, disk }) => `${name} ${formatBallot(disk.synced(key)?.accepted ?? NO_BALLOT)}`).join(', ');
+  return replicas
+    .map(({ name, disk }) => `${name} ${formatBallot(disk.synced(key)?.accepted ?? NO_BALLOT)}`)
+    .join(', ');
 }
 
 function sameOrNone(a: State | null, b: State | null): boolean {

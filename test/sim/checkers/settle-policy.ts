@@ -9,14 +9,16 @@ const PAUSE_MS = 500;
 
 export function settlePolicy(cluster: SimCluster, keys: readonly string[]): Policy {
   for (let attempt = 0; attempt < TRIES; attempt += 1) {
-    const stands = cluster.nodes.map(({ stand }) => stand!);
-    const last = stands.reduce((a, b) => (b.epoch > a.epoch || (b.epoch === a.epoch && b.settled) ? b : a));
-    if (stands.every(({ epoch, settled }) => epoch === last.epoch && settled)) return last.policy;
-    if (last.settled) tellOthers(cluster, keys);
-    else finish(cluster, stands.indexOf(last), last);
+    const policyStates = cluster.nodes.map(({ policyState }) => policyState!);
+    const last = policyStates.reduce((a, b) => (b.epoch > a.epoch || (b.epoch === a.epoch && b.settled) ? b : a));
+    if (policyStates.every(({ epoch, settled }) => epoch === last.epoch && settled)) return last.policy;
+    if (last.settled) propagatePolicy(cluster, keys);
+    else finish(cluster, policyStates.indexOf(last), last);
   }
-  const stands = cluster.nodes.map(({ name, phase, stand }) => `${name} ${phase} ${JSON.stringify(stand)}`);
-  throw new Violation('a healed cluster agrees on its policy', stands.join(', '));
+  const policyStates = cluster.nodes.map(
+    ({ name, phase, policyState }) => `${name} ${phase} ${JSON.stringify(policyState)}`,
+  );
+  throw new Violation('a healed cluster agrees on its policy', policyStates.join(', '));
 }
 
 function finish(cluster: SimCluster, at: number, { policy }: PolicyState): void {
@@ -33,7 +35,7 @@ function finish(cluster: SimCluster, at: number, { policy }: PolicyState): void 
  * Propagates the new consistency policy by sending reads. Nodes exchange policies when a message between them carries
  * an outdated policy version.
  */
-function tellOthers(cluster: SimCluster, keys: readonly string[]): void {
+function propagatePolicy(cluster: SimCluster, keys: readonly string[]): void {
   for (const node of cluster.nodes) {
     for (const key of keys)
       node.execute({ kind: 'get', key, level: 'ALL', timeoutMs: 500, allowStale: false }, () => undefined);

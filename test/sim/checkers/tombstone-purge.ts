@@ -10,7 +10,7 @@ import { Violation } from './violation.js';
 export interface PurgeCheck {
   readonly key: string;
   readonly graceMs: number;
-  readonly homes: readonly SimNode[];
+  readonly replicas: readonly SimNode[];
   /** Every acknowledged mutation of the key. Each is resent after the purge. */
   readonly acknowledged: readonly MutateRequest[];
   readonly ask: (node: SimNode, request: Request) => Reply | undefined;
@@ -21,16 +21,16 @@ const COLLECT_MS = 6_000;
 const PAUSE_MS = 500;
 
 export function checkTombstonePurge(cluster: SimCluster, forgotten: PurgeCheck): void {
-  const { key, homes, acknowledged, ask } = forgotten;
-  const isDeleted = homes.every(({ disk }) => disk.synced(key)?.state?.value === null);
+  const { key, replicas, acknowledged, ask } = forgotten;
+  const isDeleted = replicas.every(({ disk }) => disk.synced(key)?.state?.value === null);
   if (!isDeleted) return;
   collect(cluster, forgotten);
   for (const [index, request] of acknowledged.entries()) {
-    const node = homes[index % homes.length]!;
+    const node = replicas[index % replicas.length]!;
     const reply = ask(node, { ...request, timeoutMs: 1_000 });
     if (reply === undefined) throw new Violation('a healed cluster answers', `no reply to a resent write of ${key}`);
   }
-  for (const node of homes) {
+  for (const node of replicas) {
     const read = { kind: 'get', key, level: 'ALL', timeoutMs: 1_500, allowStale: false } as const;
     let reply = ask(node, read);
     // Retry, because a read at ALL fails while a replica is briefly suspected to be down.
@@ -44,16 +44,16 @@ export function checkTombstonePurge(cluster: SimCluster, forgotten: PurgeCheck):
   }
 }
 
-function collect(cluster: SimCluster, { key, homes, graceMs }: PurgeCheck): void {
+function collect(cluster: SimCluster, { key, replicas, graceMs }: PurgeCheck): void {
   for (let attempt = 0; attempt < TRIES; attempt += 1) {
     cluster.run(cluster.scheduler.nowMs + graceMs + 100);
     let collected: boolean | undefined;
-    homes[0]!.collect(key, (all) => {
+    replicas[0]!.collect(key, (all) => {
       collected = all;
     });
     cluster.run(cluster.scheduler.nowMs + COLLECT_MS, () => collected !== undefined);
     if (collected === true) return;
   }
-  const held = homes.map(({ name, disk }) => `${name} ${JSON.stringify(disk.synced(key))}`);
+  const held = replicas.map(({ name, disk }) => `${name} ${JSON.stringify(disk.synced(key))}`);
   throw new Violation('a tombstone held by all replicas is purged', `${key}: ${held.join('; ')}`);
 }

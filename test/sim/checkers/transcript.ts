@@ -8,35 +8,37 @@ import type { Observer } from './observer.js';
 import { isNone, type Ballot } from '../../../src/core/register/ballot.js';
 
 /** Wraps an observer so that events are also written to the transcript. */
-export function traced(observer: Observer, say: (line: string) => void): Observer {
+export function traced(observer: Observer, trace: (line: string) => void): Observer {
   return {
     synced: (node, key, before, after, floors) => {
       observer.synced(node, key, before, after, floors);
       if (after === null) {
-        say(`  ${node} disk: ${key} purged, floor ${formatBallot(floors.after)}`);
+        trace(`  ${node} disk: ${key} purged, floor ${formatBallot(floors.after)}`);
         return;
       }
       const promised = before?.promised !== after.promised && after.promised !== after.accepted;
       const what = promised ? `promised ${formatBallot(after.promised)}, ` : '';
-      say(`  ${node} disk: ${key} ${what}accepted ${formatBallot(after.accepted)}${describeState(after.state)}`);
+      trace(`  ${node} disk: ${key} ${what}accepted ${formatBallot(after.accepted)}${describeState(after.state)}`);
     },
     forgot: (node) => {
       observer.forgot(node);
     },
     requested: (from, to, frame) => {
-      for (const line of describeRequest(frame)) say(`  ${from}>${to} ${line}`);
+      for (const line of describeRequest(frame)) trace(`  ${from}>${to} ${line}`);
       observer.requested(from, to, frame);
     },
     replied: (from, to, request, frame, epoch) => {
-      for (const line of describeReplies(request, frame)) say(`  ${from}>${to} ${line}`);
+      for (const line of describeReplies(request, frame)) trace(`  ${from}>${to} ${line}`);
       observer.replied(from, to, request, frame, epoch);
     },
     answered: (node, request, reply) => {
       observer.answered(node, request, reply);
     },
-    stood: (node, stand) => {
-      say(`  ${node} uses ${stand.policy}, epoch ${stand.epoch}${stand.settled ? '' : ', not settled'}`);
-      observer.stood(node, stand);
+    policyStateChanged: (node, policyState) => {
+      trace(
+        `  ${node} uses ${policyState.policy}, epoch ${policyState.epoch}${policyState.settled ? '' : ', not settled'}`,
+      );
+      observer.policyStateChanged(node, policyState);
     },
   };
 }
@@ -52,9 +54,9 @@ function describeRequest(frame: RequestFrame | Heartbeat): string[] {
       return frame.messages.map(
         ({ key, ballot, state }) => `accept ${key} ${formatBallot(ballot)}${describeState(state)}`,
       );
-    case 'follow':
+    case 'ownerWrite':
       return frame.messages.map(({ key, parent, operation }) => {
-        return `follow ${key} ${formatBallot(parent)} by ${formatBallot(operation.id)}`;
+        return `ownerWrite ${key} ${formatBallot(parent)} by ${formatBallot(operation.id)}`;
       });
     case 'write':
       return frame.messages.map(({ key, operation }) => `write ${key} ${formatBallot(operation.id)}`);

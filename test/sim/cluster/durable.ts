@@ -6,7 +6,7 @@ import type { MetadataEntry, MetadataSpace } from '../../../src/ports/store.js';
 export interface Durable {
   readonly floor: Ballot;
   synced(key: string): ReplicaRecord | undefined;
-  notes(space: MetadataSpace, limit: number): readonly MetadataEntry[];
+  metadata(space: MetadataSpace, limit: number): readonly MetadataEntry[];
   /** Every hinted-handoff write ever stored on this disk, including deleted ones. */
   readonly hintsSoFar: readonly MetadataEntry[];
 }

@@ -6,16 +6,16 @@ export class InMemoryMetadata {
 
   copy(): InMemoryMetadata {
     const copy = new InMemoryMetadata();
-    for (const [space, notes] of this.#spaces) copy.#spaces.set(space, new Map(notes));
+    for (const [space, metadata] of this.#spaces) copy.#spaces.set(space, new Map(metadata));
     return copy;
   }
 
   change(changes: readonly MetadataChange[]): void {
     for (const { space, name, bytes } of changes) {
-      const notes = this.#spaces.get(space) ?? new Map<string, Uint8Array>();
-      this.#spaces.set(space, notes);
-      if (bytes === null) notes.delete(name);
-      else notes.set(name, bytes);
+      const metadata = this.#spaces.get(space) ?? new Map<string, Uint8Array>();
+      this.#spaces.set(space, metadata);
+      if (bytes === null) metadata.delete(name);
+      else metadata.set(name, bytes);
     }
   }
 

@@ -27,7 +27,7 @@ export interface SimClientOptions {
   /** The acknowledged mutations of all clients. */
   readonly acknowledged: MutateRequest[];
   readonly unanswered: AttemptsOptions['unanswered'];
-  readonly say: (line: string) => void;
+  readonly trace: (line: string) => void;
   readonly onInvoke: () => void;
   readonly onDone: () => void;
 }
@@ -79,7 +79,7 @@ export class SimClient {
   }
 
   #runOperation(random: Prng): void {
-    const { plan, cluster, recorder, name, say } = this.#options;
+    const { plan, cluster, recorder, name, trace } = this.#options;
     const drawn = weighted(plan.workload.kinds, random);
     const key = plan.workload.ownKeys === true ? name : random.pick(plan.keys);
     const kind = drawn === 'delete' && plan.scan?.lasting.includes(key) === true ? 'put' : drawn;
@@ -93,7 +93,7 @@ export class SimClient {
     const request = this.#session?.withSeenVersion(plain) ?? plain;
     const described = describeRequest(request, label);
     recorder.invoke({ ...call, ...described.fields });
-    say(`${described.line} at ${level}`);
+    trace(`${described.line} at ${level}`);
     this.#options.onInvoke();
     new Attempts({
       cluster,
@@ -104,7 +104,7 @@ export class SimClient {
       request,
       shows: (reply) => this.#session?.shows(key, reply) ?? true,
       name: label,
-      say,
+      trace,
       unanswered: this.#options.unanswered,
       onEnd: (end) => {
         if (end.kind === 'ok' && request.kind === 'mutate') this.#options.acknowledged.push(request);
@@ -135,14 +135,14 @@ export class SimClient {
   }
 
   #onEnd(call: Call, request: Request, label: string, end: End): void {
-    const { recorder, seen, say, cluster } = this.#options;
-    say(`${label} ends: ${end.kind}`);
+    const { recorder, seen, trace, cluster } = this.#options;
+    trace(`${label} ends: ${end.kind}`);
     if (end.kind === 'ok') {
       this.#policy = end.reply.receipt.policy;
       seen.set(call.key, isPresent(call.kind, end.reply) ? end.reply.version : 'absent');
       const { version, accepted } = end.reply;
       if (this.#session !== undefined)
-        this.#clock.follow(Math.max(version.time, accepted.time), cluster.scheduler.nowMs);
+        this.#clock.advancePast(Math.max(version.time, accepted.time), cluster.scheduler.nowMs);
       recorder.ok(call, this.#session?.recordReply(request, end.reply) ?? end.reply);
     } else if (end.kind === 'unknown') recorder.ended(call.kind === 'get' ? 'fail' : 'unknown', call, end.code);
     else recorder.ended('fail', call, end.reply?.error.code ?? 'UNAVAILABLE', end.reply);

@@ -32,8 +32,8 @@ export class SimCluster {
   /** Nodes whose removal was requested, even if the request is not committed yet. */
   readonly leaving = new Set<string>();
   /** Nodes whose addition was requested, even if the request is not committed yet. */
-  readonly coming = new Set<string>();
-  readonly wishes = new MembershipRequests();
+  readonly joining = new Set<string>();
+  readonly membershipRequests = new MembershipRequests();
   /** The zone with which each machine joins. */
   readonly zones: Zones | undefined;
   readonly #first: Layout;
@@ -49,7 +49,7 @@ export class SimCluster {
     const wire = plan.codecs ? CODECS : OBJECTS;
     const network = new SimNetwork(scheduler, new Prng(seed, 'network'), { ...plan.network }, wire, observer);
     this.network = network;
-    const cluster = { nodes: plan.keepers ?? plan.nodes, replicas: plan.replicas, policy: plan.policy };
+    const cluster = { nodes: plan.initialMembers ?? plan.nodes, replicas: plan.replicas, policy: plan.policy };
     const { segmentBytes, ...speed } = plan.disk;
     const diskOf = (name: string): SimDisk =>
       new SimDisk(name, scheduler, new Prng(seed, `disk/${name}`), { ...speed }, segmentBytes, observer);
@@ -76,15 +76,15 @@ export class SimCluster {
   }
 
   /** The newest membership configuration known to any node. */
-  get seating(): MembershipView {
+  get membershipView(): MembershipView {
     let latest = { epoch: 0, layout: this.#first };
-    for (const { seating } of this.machines)
-      if (seating !== undefined && seating.epoch > latest.epoch) latest = seating;
+    for (const { membershipView } of this.machines)
+      if (membershipView !== undefined && membershipView.epoch > latest.epoch) latest = membershipView;
     return latest;
   }
 
   get layout(): Layout {
-    return this.seating.layout;
+    return this.membershipView.layout;
   }
 
   /** Whether rebalancing has finished and no membership request is pending. */
@@ -109,7 +109,7 @@ export class SimCluster {
   /** The machines that should be running: members and joining nodes. */
   get wanted(): readonly SimNode[] {
     const members = this.nodes;
-    return this.machines.filter((machine) => members.includes(machine) || this.coming.has(machine.name));
+    return this.machines.filter((machine) => members.includes(machine) || this.joining.has(machine.name));
   }
 
   /** The machines that are currently cluster members. */

@@ -55,7 +55,7 @@ export interface DiskCopy {
   readonly files: readonly Uint8Array[];
   readonly records: SimRecords;
   readonly synced: ReadonlyMap<string, ReplicaRecord>;
-  readonly notes: InMemoryMetadata;
+  readonly metadata: InMemoryMetadata;
   readonly floor: Ballot;
 }
 
@@ -64,7 +64,7 @@ export class SimDisk {
   readonly #records: SimRecords;
   #writing: Write | undefined;
   #synced = new Map<string, ReplicaRecord>();
-  #notes = new InMemoryMetadata();
+  #metadata = new InMemoryMetadata();
   /** Every key ever written, including keys whose records were purged. */
   readonly #keys = new Set<string>();
   readonly hintsSoFar: MetadataEntry[] = [];
@@ -94,8 +94,8 @@ export class SimDisk {
     return this.#synced.get(key);
   }
 
-  notes(space: MetadataSpace, limit: number): readonly MetadataEntry[] {
-    return this.#notes.list(space, '', '', limit);
+  metadata(space: MetadataSpace, limit: number): readonly MetadataEntry[] {
+    return this.#metadata.list(space, '', '', limit);
   }
 
   get keys(): Iterable<string> {
@@ -108,16 +108,16 @@ export class SimDisk {
     const write = this.#writing;
     this.#writing = undefined;
     if (write !== undefined) {
-      const isWhole = keepsUnsynced ?? random.chance(0.5);
-      this.#put(write, isWhole ? write.bytes.length : random.below(write.bytes.length));
+      const isIntact = keepsUnsynced ?? random.chance(0.5);
+      this.#put(write, isIntact ? write.bytes.length : random.below(write.bytes.length));
     }
     this.#records.crash(keepsUnsynced ?? random.chance(0.5));
   }
 
   copy(): DiskCopy {
     const files = this.#files.map(({ bytes }) => bytes.slice());
-    const [records, notes] = [this.#records.copy(), this.#notes.copy()];
-    return { files, records, synced: new Map(this.#synced), notes, floor: this.#floor };
+    const [records, metadata] = [this.#records.copy(), this.#metadata.copy()];
+    return { files, records, synced: new Map(this.#synced), metadata, floor: this.#floor };
   }
 
   /** Restores a snapshot, or wipes the disk if `copy` is undefined. The node must be down. */
@@ -125,7 +125,7 @@ export class SimDisk {
     this.#files = copy?.files.map((bytes) => ({ bytes: bytes.slice() })) ?? [];
     this.#records.replace(copy?.records ?? new SimRecords(this.scheduler, this.random, this.speed));
     this.#synced = new Map(copy?.synced);
-    this.#notes = copy?.notes.copy() ?? new InMemoryMetadata();
+    this.#metadata = copy?.metadata.copy() ?? new InMemoryMetadata();
     this.#floor = copy?.floor ?? NO_BALLOT;
     this.isOriginal = copy === undefined;
     this.observer.forgot(this.node);
@@ -139,7 +139,7 @@ export class SimDisk {
       log,
       policy,
       took,
-    }: Pick<WalStoreOptions, 'clock' | 'log' | 'took'> & { policy: PersistentMetadata['stand']['policy'] },
+    }: Pick<WalStoreOptions, 'clock' | 'log' | 'took'> & { policy: PersistentMetadata['policyState']['policy'] },
     done: (store: LoggedStore, memory: PersistentMetadata) => void,
   ): void {
     const { random } = this;
@@ -149,8 +149,8 @@ export class SimDisk {
       const keys = [...this.#keys];
       store.read(keys, (_, records) => {
         keys.forEach((key, index) => this.#compare(key, records[index]));
-        store.notes('meta', '', '', METADATA_ENTRIES_MAX, (_failure, notes) =>
-          done(store, decodeMetadata(notes, policy)),
+        store.metadata('meta', '', '', METADATA_ENTRIES_MAX, (_failure, metadata) =>
+          done(store, decodeMetadata(metadata, policy)),
         );
       });
     });
@@ -198,26 +198,27 @@ export class SimDisk {
       file.bytes = longer;
     }
     file.bytes.set(bytes.subarray(0, length), at);
-    const wholeIn = (part: Uint8Array): LogEntry | undefined =>
+    const intactEntryIn = (part: Uint8Array): LogEntry | undefined =>
       entriesIn(part, incarnationAt(bytes, 0), (checked) => crc32(checked))[0];
     const isTorn = length < bytes.length;
-    const entry = wholeIn(isTorn ? file.bytes.subarray(at, at + bytes.length) : bytes);
+    const entry = intactEntryIn(isTorn ? file.bytes.subarray(at, at + bytes.length) : bytes);
     // A torn write may leave an older entry intact at the same offset.
-    if (entry !== undefined && (!isTorn || entry.position === wholeIn(bytes)?.position))
+    if (entry !== undefined && (!isTorn || entry.position === intactEntryIn(bytes)?.position))
       this.#sync(readBatch(new PayloadReader(entry.payload), recordCodec));
   }
 
-  #sync({ frames, records, notes }: LoggedBatch): void {
+  #sync({ frames, records, metadata }: LoggedBatch): void {
     const before = this.#floor;
     for (const frame of frames)
       this.#keep(
         FRAMES.replay(frame, (key) => this.#synced.get(key)),
         before,
       );
-    this.#notes.change(notes);
-    for (const { space, name, bytes } of notes)
+    this.#metadata.change(metadata);
+    for (const { space, name, bytes } of metadata)
       if (space === 'hint' && bytes !== null) this.hintsSoFar.push({ name, bytes });
-    if (notes.some(isFloor)) this.#floor = decodeMetadata(this.notes('meta', METADATA_ENTRIES_MAX), 'PC/EC').floor;
+    if (metadata.some(isFloor))
+      this.#floor = decodeMetadata(this.metadata('meta', METADATA_ENTRIES_MAX), 'PC/EC').floor;
     this.#keep(records, before);
   }
 

@@ -23,7 +23,7 @@ export interface SimListingOptions {
   readonly lasting: readonly string[];
   /** The number of records that a node examines per page. */
   readonly pageRecords: number;
-  readonly say: (line: string) => void;
+  readonly trace: (line: string) => void;
 }
 
 const RANGE: KeyRange = { from: '', to: '', reverse: false };
@@ -59,13 +59,13 @@ export class SimListing {
   }
 
   #newMerge(): ScanMerge {
-    const { layout, epoch } = this.#options.cluster.seating;
+    const { layout, epoch } = this.#options.cluster.membershipView;
     const ring = new Ring({ ...layout, move: null });
     ring.setMembership(layout);
     this.#view = { ring, epoch };
     this.#lost = new Set();
     this.#shown = [];
-    return new ScanMerge(Object.keys(layout.addresses), RANGE, (key) => ring.homeReplicas(key));
+    return new ScanMerge(Object.keys(layout.addresses), RANGE, (key) => ring.replicasOf(key));
   }
 
   #step(): void {
@@ -88,7 +88,7 @@ export class SimListing {
         left -= 1;
         if (left > 0) return;
         // If too many nodes failed, keys could be missing. Abort the scan, as the SDK does, and start over.
-        if (uncovered(this.#view.ring.homeSets, this.#lost, 'QUORUM') !== undefined) this.#restart('refused');
+        if (uncovered(this.#view.ring.replicaSets, this.#lost, 'QUORUM') !== undefined) this.#restart('refused');
         else this.#step();
       });
     }
@@ -137,8 +137,8 @@ export class SimListing {
   }
 
   #restart(what: string): void {
-    const { cluster, random, say } = this.#options;
-    say(`scan ${what}: ${this.#shown.join()}`);
+    const { cluster, random, trace } = this.#options;
+    trace(`scan ${what}: ${this.#shown.join()}`);
     this.#merge = this.#newMerge();
     cluster.scheduler.atTime(random.around(PAUSE_MS), undefined, () => this.start());
   }

@@ -61,7 +61,7 @@ interface Link {
 
 /** Maps each batched message type to its single-key equivalent, so that a fault that blocks the latter blocks both. */
 const CUT_AS: { readonly [kind in FrameName]?: FrameName } = {
-  follow: 'accept',
+  ownerWrite: 'accept',
   create: 'accept',
   write: 'accept',
   compare: 'read',
@@ -70,7 +70,7 @@ const CUT_AS: { readonly [kind in FrameName]?: FrameName } = {
 const REDIAL_MS = 80;
 
 export class SimNetwork {
-  readonly #stations = new Map<string, NetworkEndpoint>();
+  readonly #endpoints = new Map<string, NetworkEndpoint>();
   readonly #links = new Map<string, Link>();
   /**
    * The blocked one-way links. A value of true buffers messages until the link heals, as TCP does; false discards them.
@@ -87,23 +87,23 @@ export class SimNetwork {
   ) {}
 
   /** Attaches a process to the network. Peers reach it on their next connection attempt. */
-  attach(station: NetworkEndpoint): PeerTransport {
-    const { node } = station.process;
-    this.#stations.set(node, station);
+  attach(endpoint: NetworkEndpoint): PeerTransport {
+    const { node } = endpoint.process;
+    this.#endpoints.set(node, endpoint);
     this.#resetStaleLinks();
     return {
       start: (receiver) => {
-        const joined = station;
+        const joined = endpoint;
         joined.receiver = receiver;
-        for (const peer of station.peers) this.#dialLater(station, peer);
+        for (const peer of endpoint.peers) this.#dialLater(endpoint, peer);
       },
-      know: (members) => {
+      setPeers: (members) => {
         const others = Object.keys(members).filter((peer) => peer !== node);
-        const added = others.filter((peer) => !station.peers.has(peer));
-        for (const peer of [...station.peers]) if (members[peer] === undefined) this.#forget(station, peer);
+        const added = others.filter((peer) => !endpoint.peers.has(peer));
+        for (const peer of [...endpoint.peers]) if (members[peer] === undefined) this.#forget(endpoint, peer);
         for (const peer of added) {
-          station.peers.add(peer);
-          this.#dialLater(station, peer);
+          endpoint.peers.add(peer);
+          this.#dialLater(endpoint, peer);
         }
       },
       send: (to, frame) => {
@@ -120,7 +120,7 @@ export class SimNetwork {
 
   /** Removes a dead process. Connected peers see the link close, unless that direction is blocked. */
   detach(node: string): void {
-    this.#stations.delete(node);
+    this.#endpoints.delete(node);
     for (const [name, link] of this.#links) {
       if (link.from.process.node === node) {
         link.up = false;
@@ -133,9 +133,9 @@ export class SimNetwork {
 
   /** Closes a link. The connecting side sees the close after any buffered replies. */
   #close(link: Link): void {
-    const [asker, peer] = [link.from.process.node, link.to.process.node];
-    const close = (): void => this.#drop(asker, peer, 'closed by the peer', false);
-    if (this.#hasHeldAnswers(link)) this.#stalled.push({ link, path: path(peer, asker), send: close });
+    const [requester, peer] = [link.from.process.node, link.to.process.node];
+    const close = (): void => this.#drop(requester, peer, 'closed by the peer', false);
+    if (this.#hasHeldAnswers(link)) this.#stalled.push({ link, path: path(peer, requester), send: close });
     else close();
   }
 
@@ -150,7 +150,7 @@ export class SimNetwork {
 
   isUp(from: string, to: string): boolean {
     const link = this.#links.get(path(from, to));
-    return link?.up === true && link.to === this.#stations.get(to);
+    return link?.up === true && link.to === this.#endpoints.get(to);
   }
 
   /** Blocks a direction: `n1>n2` for all frames, `accept n1>n2` for one kind, or `reply n1>n2` for replies. */
@@ -170,10 +170,10 @@ export class SimNetwork {
   #resetStaleLinks(): void {
     for (const link of [...this.#links.values()]) {
       const { from, to } = link;
-      const [asker, peer] = [from.process.node, to.process.node];
-      const successor = this.#stations.get(peer);
-      if (successor === to || this.#cut.has(path(asker, peer)) || this.#cut.has(path(peer, asker))) continue;
-      if (successor !== undefined && !this.#hasHeldAnswers(link)) this.#drop(asker, peer, 'refused', false);
+      const [requester, peer] = [from.process.node, to.process.node];
+      const successor = this.#endpoints.get(peer);
+      if (successor === to || this.#cut.has(path(requester, peer)) || this.#cut.has(path(peer, requester))) continue;
+      if (successor !== undefined && !this.#hasHeldAnswers(link)) this.#drop(requester, peer, 'refused', false);
     }
   }
 
@@ -194,7 +194,7 @@ export class SimNetwork {
         this.observer.replied(peer, node, frame, reply, epoch);
         if (link.up) this.#answer(link, reply);
       };
-      if (this.options.byKey && isWhole(frame)) answer(exceptingAll(frame));
+      if (this.options.byKey && hasSingleReply(frame)) answer(exceptingAll(frame));
       else link.to.receiver?.asked(link.from.process, position, this.wire.request(frame), answer);
     });
   }
@@ -243,9 +243,9 @@ export class SimNetwork {
     else this.scheduler.after(this.random.around(this.options.delayMs), link.from.host, down);
   }
 
-  #forget(station: NetworkEndpoint, peer: string): void {
-    station.peers.delete(peer);
-    const name = path(station.process.node, peer);
+  #forget(endpoint: NetworkEndpoint, peer: string): void {
+    endpoint.peers.delete(peer);
+    const name = path(endpoint.process.node, peer);
     const link = this.#links.get(name);
     if (link !== undefined) link.up = false;
     this.#links.delete(name);
@@ -260,7 +260,7 @@ export class SimNetwork {
 
   #dial(from: NetworkEndpoint, to: string): void {
     const { node } = from.process;
-    const peer = this.#stations.get(to);
+    const peer = this.#endpoints.get(to);
     const isCut = this.#cut.has(path(node, to)) || this.#cut.has(path(to, node));
     if (peer?.receiver === undefined || from.receiver === undefined || isCut || !peer.receiver.met(endOf(from))) {
       this.#dialLater(from, to);
@@ -275,8 +275,8 @@ function endOf({ process, receiver }: NetworkEndpoint): LinkEnd {
   return { process, log: receiver!.log };
 }
 
-function isWhole(frame: RequestFrame | Heartbeat): frame is SingleReplyFrame {
-  return frame.kind === 'follow' || frame.kind === 'create' || frame.kind === 'write' || frame.kind === 'compare';
+function hasSingleReply(frame: RequestFrame | Heartbeat): frame is SingleReplyFrame {
+  return frame.kind === 'ownerWrite' || frame.kind === 'create' || frame.kind === 'write' || frame.kind === 'compare';
 }
 
 function exceptingAll({ id, bulk, messages }: SingleReplyFrame): ReplyFrame {

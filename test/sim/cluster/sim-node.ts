@@ -5,7 +5,7 @@ import type { Layout, MemberChange } from '../../../src/core/members/rebalance-p
 import { Ring } from '../../../src/core/ring.js';
 import type { Policy, PolicyState } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
-import { noteCodec } from '../../../src/adapters/disk/metadata-codec.js';
+import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
 import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import type { PersistentMetadata } from '../../../src/node/replica/persistent-metadata.js';
@@ -75,8 +75,8 @@ export class SimNode {
   readonly disk: SimDisk;
   readonly #options: SimNodeOptions;
   #process: Process | undefined;
-  #lastSeating: MembershipView | undefined;
-  #lives = 0;
+  #lastMembershipView: MembershipView | undefined;
+  #startCount = 0;
   /** Caches the hash ring for the latest membership, because the invariant checker needs the ring on every write. */
   #ring: { readonly name: string; readonly ring: Ring } | undefined;
   /** Whether the node has become a voter since its disk was last replaced. */
@@ -111,20 +111,20 @@ export class SimNode {
   start(): void {
     if (this.#process !== undefined) return;
     const { disk, cluster } = this.#options;
-    this.#lives += 1;
+    this.#startCount += 1;
     const process = new Process();
     this.#process = process;
     const clock = clockOf(this.clock, process);
-    process.changes = new ChangeLog({ node: this.name, incarnation: String(this.#lives) }, clock);
+    process.changes = new ChangeLog({ node: this.name, incarnation: String(this.#startCount) }, clock);
     const opening = { clock, took: process.changes.took, log: SILENT, policy: cluster.policy };
     disk.open(process, opening, (store, memory) => this.#run(process, store, memory));
   }
 
   #run(process: Process, store: LoggedStore, memory: PersistentMetadata): void {
     const { name, seed, cluster, zones, cacheBytesMax, graceMs, network, observer } = this.#options;
-    const random = new Prng(seed, `node/${name}/${this.#lives}`);
+    const random = new Prng(seed, `node/${name}/${this.#startCount}`);
     const self = { node: name, incarnation: random.hex64() };
-    const members = Object.keys(memory.seats.layout?.addresses ?? addressesOf(cluster.nodes));
+    const members = Object.keys(memory.membershipConfig.layout?.addresses ?? addressesOf(cluster.nodes));
     const peers = new Set(members.filter((id) => id !== name));
     // A joining machine's cluster file also lists the machine itself.
     const known = cluster.nodes.includes(name) ? cluster.nodes : [...cluster.nodes, name];
@@ -136,8 +136,15 @@ export class SimNode {
       peers,
     });
     const file = { ...cluster, nodes: known, addresses: addressesOf(known) };
-    const seats = memory.seats === INITIAL_MEMBERSHIP_CONFIG ? initialConfigOf({ ...file, zones }) : memory.seats;
-    checkSavedSummary(store, this.disk, () => new Ring({ ...(seats.layout ?? file), lost: lostIn(seats) }));
+    const membershipConfig =
+      memory.membershipConfig === INITIAL_MEMBERSHIP_CONFIG
+        ? initialConfigOf({ ...file, zones })
+        : memory.membershipConfig;
+    checkSavedSummary(
+      store,
+      this.disk,
+      () => new Ring({ ...(membershipConfig.layout ?? file), lost: lostIn(membershipConfig) }),
+    );
     process.node = new Node({
       self,
       cluster: file,
@@ -151,20 +158,20 @@ export class SimNode {
       firstWriteLoadMin: this.#options.firstWrites ? 0 : undefined,
       forwardsWrites: this.#options.forwardsWrites,
       tombstoneGraceMs: graceMs,
-      noteCodec,
-      followCodec: replicationCodec,
+      metadataCodec,
+      ownerWriteCodec: replicationCodec,
       recordCodec,
-      memory: { ...memory, seats },
-      isWhole: this.disk.isOriginal,
+      memory: { ...memory, membershipConfig },
+      isWalIntact: this.disk.isOriginal,
       onVote: () => this.#voted(process),
-      onStand: (stand) => {
-        observer.stood(name, stand);
+      onPolicyState: (policyState) => {
+        observer.policyStateChanged(name, policyState);
       },
       onFatal: (error) => {
         throw error;
       },
       onRemoved: () => this.crash(),
-      onDoubt: () => {
+      onDataLoss: () => {
         this.crash();
         this.start();
       },
@@ -207,7 +214,7 @@ export class SimNode {
   crash(): void {
     const process = this.#process;
     if (process === undefined) return;
-    this.#lastSeating = this.seating;
+    this.#lastMembershipView = this.membershipView;
     process.dead = true;
     this.#process = undefined;
     this.disk.crash();
@@ -249,18 +256,18 @@ export class SimNode {
   }
 
   /** The node's policy state, or undefined if the node is down. */
-  get stand(): PolicyState | undefined {
-    return this.#process?.node?.stand;
+  get policyState(): PolicyState | undefined {
+    return this.#process?.node?.policyState;
   }
 
   get phase(): string {
-    return this.#process?.node?.standing.phase ?? 'down';
+    return this.#process?.node?.memberStatus.phase ?? 'down';
   }
 
   /** The last membership configuration known to this node, or undefined if it never started. */
-  get seating(): MembershipView | undefined {
+  get membershipView(): MembershipView | undefined {
     const node = this.#process?.node;
-    return node === undefined ? this.#lastSeating : { epoch: node.epochs.config, layout: node.layout };
+    return node === undefined ? this.#lastMembershipView : { epoch: node.epochs.config, layout: node.layout };
   }
 
   changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
@@ -279,11 +286,11 @@ export class SimNode {
 
   /** Whether this node is a voter for the key in its own view of the membership. */
   keeps(key: string): boolean {
-    const layout = this.seating?.layout;
+    const layout = this.membershipView?.layout;
     if (layout === undefined) return true;
     const name = JSON.stringify(layout);
     if (this.#ring?.name !== name) this.#ring = { name, ring: new Ring(layout) };
-    return this.#ring.ring.homeReplicas(key).includes(this.name);
+    return this.#ring.ring.replicasOf(key).includes(this.name);
   }
 
   /** Whether this node considers node `id` reachable. */

@@ -22,7 +22,7 @@ interface Change {
 
 export class SimRecords {
   #records = new Map<string, ReplicaRecord>();
-  #notes = new InMemoryMetadata();
+  #metadata = new InMemoryMetadata();
   /** The expiry index. Stale entries remain until `forgetExpiries` removes them. */
   #expiries = new Map<string, Expiry>();
   /** The write queue. The first entry is in flight. */
@@ -49,7 +49,7 @@ export class SimRecords {
 
   replace(other: SimRecords): void {
     this.#records = new Map(other.#records);
-    this.#notes = other.#notes.copy();
+    this.#metadata = other.#metadata.copy();
     this.#expiries = new Map(other.#expiries);
   }
 
@@ -71,7 +71,8 @@ export class SimRecords {
         const entries = keys.slice(0, limit).map((key) => ({ key, record: this.#records.get(key)! }));
         answer(done, () => ({ entries, more: keys.length > limit }));
       },
-      notes: (space, prefix, after, limit, done) => answer(done, () => this.#notes.list(space, prefix, after, limit)),
+      metadata: (space, prefix, after, limit, done) =>
+        answer(done, () => this.#metadata.list(space, prefix, after, limit)),
       expiring: (after, until, limit, done) => answer(done, () => this.#expiring(after, until).slice(0, limit)),
       forgetExpiries: (expiries, done) =>
         change(() => {
@@ -103,8 +104,8 @@ export class SimRecords {
       .sort(order);
   }
 
-  #write({ records, notes }: StoreBatch): void {
-    this.#notes.change(notes);
+  #write({ records, metadata }: StoreBatch): void {
+    this.#metadata.change(metadata);
     for (const { key, record } of records) {
       if (record === null) {
         this.#records.delete(key);

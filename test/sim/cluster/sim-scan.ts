@@ -21,7 +21,7 @@ export interface SimScanOptions {
   readonly name: string;
   /** Keys that every replica holds for the entire run. */
   readonly lasting: readonly string[];
-  readonly say: (line: string) => void;
+  readonly trace: (line: string) => void;
 }
 
 /** The settings of one scan, and the keys that it has returned so far. */
@@ -71,7 +71,7 @@ export class SimScan {
   }
 
   #readPage(progress: Progress, rest: KeyRange): void {
-    const { cluster, random, recorder, scan, lasting, name, say } = this.#options;
+    const { cluster, random, recorder, scan, lasting, name, trace } = this.#options;
     if (random.chance(0.05)) this.#coordinator = random.pick(cluster.machines).name;
     const { level, returns, range, shown } = progress;
     const limit = random.pick([scan.pageRecords, 50, 50]);
@@ -80,15 +80,15 @@ export class SimScan {
     const request: ScanRequest = { kind: 'scan', ...rest, level, returns, limit, graceMs, timeoutMs };
     const label = `${name}.${(this.#pages += 1)}`;
     const began = recorder.moment();
-    say(`${label} via ${this.#coordinator}: ${JSON.stringify(request)}`);
+    trace(`${label} via ${this.#coordinator}: ${JSON.stringify(request)}`);
     this.#ask(request, (reply) => {
       if (this.#stopped) return;
       if (reply?.kind !== 'page') {
-        say(`${label} fails`);
+        trace(`${label} fails`);
         this.#coordinator = random.pick(cluster.nodes).name;
         return random.chance(0.5) ? this.start() : this.#next(progress, rest);
       }
-      say(`${label} ends: [${reply.keys.join()}] through ${reply.through}`);
+      trace(`${label} ends: [${reply.keys.join()}] through ${reply.through}`);
       this.#checkPage(request, reply);
       this.#record(label, began, request, reply);
       shown.push(...reply.keys);

@@ -38,7 +38,7 @@ export async function checkHiddenQueue(
   await db.put('c', 1);
   const followed = new Set<string>();
   await new Promise<void>((missed) => {
-    db.followKeys({ missed, changed: (changes) => changes.forEach(({ key }) => followed.add(key)) });
+    db.subscribeToKeys({ missed, changed: (changes) => changes.forEach(({ key }) => followed.add(key)) });
   });
   await using live = db.watch();
   await live.begun;

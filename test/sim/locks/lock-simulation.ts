@@ -42,7 +42,14 @@ export class LockSimulation {
     const disk = { ...base.disk, segmentBytes: 1 << 20 };
     this.cluster = new SimCluster(
       { ...base, seed, disk, graceMs: HOUR_MS, clockOffsetMs: { n1: 200, n3: -200 } },
-      { synced: ignore, forgot: ignore, requested: ignore, replied: ignore, answered: ignore, stood: ignore },
+      {
+        synced: ignore,
+        forgot: ignore,
+        requested: ignore,
+        replied: ignore,
+        answered: ignore,
+        policyStateChanged: ignore,
+      },
     );
     this.random = new Prng(seed, 'locks');
     for (const node of this.cluster.machines) node.start();

@@ -5,7 +5,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'collection without floor',
     file: 'node/replica/replica',
-    find: 'this.#floor = maxBallot(this.#floor, floor); this.#commit.addNote(floorEntry(this.#floor));',
+    find: 'this.#floor = maxBallot(this.#floor, floor); this.#commit.addMetadata(floorEntry(this.#floor));',
     by: '',
   },
   {

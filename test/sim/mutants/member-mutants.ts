@@ -3,7 +3,7 @@ import type { Mutant, Patch } from './mutant.js';
 
 const LEAVES_WITH_ALL: Patch = {
   file: 'core/ring',
-  find: 'return homes.includes(leaving(node));',
+  find: 'return replicas.includes(leaving(node));',
   by: 'return false;',
 };
 
@@ -15,15 +15,15 @@ const PROMISES_NOT_SETTLED: readonly Patch[] = [
   },
   {
     file: 'node/members/majority-record',
-    find: 'const isSettledHere = !isNone(accepted) && sameBallot(promised, accepted);',
-    by: 'const isSettledHere = !isNone(accepted);',
+    find: 'const isSettledLocally = !isNone(accepted) && sameBallot(promised, accepted);',
+    by: 'const isSettledLocally = !isNone(accepted);',
   },
 ];
 
 const COPIED_UNSETTLED: Patch = {
   file: 'node/members/majority-record',
-  find: 'const homes = ring.homeReplicas(key);',
-  by: 'return context.replica.durable(key, ({ accepted, state, maxOpTime }) => done({ accepted, state, maxOpTime })); const homes = [];',
+  find: 'const replicas = ring.replicasOf(key);',
+  by: 'return context.replica.durable(key, ({ accepted, state, maxOpTime }) => done({ accepted, state, maxOpTime })); const replicas = [];',
 };
 
 const EPOCH_UNCHECKED: Patch = {
@@ -43,7 +43,7 @@ const START_MUTANTS: readonly Mutant[] = [
     name: '2(d) left out for a seat that is given up',
     file: 'node/members/local-membership',
     find: 'keeps(arc, node);',
-    by: 'arc.homes.includes(node) || arc.learners.includes(node);',
+    by: 'arc.replicas.includes(node) || arc.learners.includes(node);',
   },
   {
     name: 'repair by a node that does not vote',
@@ -113,8 +113,8 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'copied from one seat',
     file: 'node/members/member-lifecycle',
-    find: 'if (isExchange && ring.hasMajorities(this.seat.node, [...this.#learnt]))',
-    by: 'if (isExchange && this.#learnt.size > 0)',
+    find: 'if (isReplacement && ring.hasMajorities(this.voterId.node, [...this.#learnt]))',
+    by: 'if (isReplacement && this.#learnt.size > 0)',
     and: [COPIED_UNSETTLED],
   },
   { name: 'copied as it is, not as it was settled', ...COPIED_UNSETTLED },
@@ -143,14 +143,14 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'votes revoked although a key loses its majority',
     file: 'core/members/membership-config',
-    find: '!hasMajoritiesWithout(layout, lost) || problemOnTheWay(layout, goal, lost) !== undefined',
+    find: '!hasMajoritiesWithout(layout, lost) || intermediateStepProblem(layout, goal, lost) !== undefined',
     by: 'false',
   },
   {
     name: 'a streamed range is not settled',
     file: 'node/members/learner',
-    find: 'if (isWhole) this.#learnOnce(lesson, done);',
-    by: 'if (isWhole && this.hasStreamed) done(true); else if (isWhole) this.#learnOnce(lesson, done);',
+    find: 'if (isComplete) this.#learnOnce(task, done);',
+    by: 'if (isComplete && this.hasStreamed) done(true); else if (isComplete) this.#learnOnce(task, done);',
     and: [
       {
         file: 'node/members/learner',

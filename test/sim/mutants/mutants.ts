@@ -12,14 +12,14 @@ const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: 'promise not synced',
     file: 'node/replica/replica',
-    find: 'if (entry.commit === 0 && !mayTellFloor)',
-    by: "if ((entry.commit === 0 && !mayTellFloor) || reply.kind === 'promised')",
+    find: 'if (entry.commit === 0 && !mayReportFloor)',
+    by: "if ((entry.commit === 0 && !mayReportFloor) || reply.kind === 'promised')",
   },
   {
     name: 'accept answered before sync',
     file: 'node/replica/replica',
-    find: 'if (entry.commit === 0 && !mayTellFloor)',
-    by: "if ((entry.commit === 0 && !mayTellFloor) || reply.kind === 'accepted')",
+    find: 'if (entry.commit === 0 && !mayReportFloor)',
+    by: "if ((entry.commit === 0 && !mayReportFloor) || reply.kind === 'accepted')",
   },
   {
     name: 'a record dropped from the cache before it is on disk',

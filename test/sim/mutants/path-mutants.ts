@@ -177,14 +177,14 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'minted above refused ballots at once',
     file: 'core/register/seen-ballots',
-    find: 'else this.goAbove(ballot);',
-    by: 'this.goAbove(ballot);',
+    find: 'else this.raiseTo(ballot);',
+    by: 'this.raiseTo(ballot);',
   },
   {
     name: 'a key written by a fast clock is left to those who saw it',
     file: 'core/register/register',
-    find: 'precedent !== undefined &&',
-    by: 'precedent === null &&',
+    find: 'skewEvidence !== undefined &&',
+    by: 'skewEvidence === null &&',
   },
   {
     name: 'expiry by local clock',

@@ -11,7 +11,7 @@ export const SCAN_MUTANTS: readonly Mutant[] = [
   {
     name: 'a range read that asks no peer',
     file: 'node/scan/replica-choice',
-    find: 'if (shortOf(others) === undefined)',
+    find: 'if (findUncovered(others) === undefined)',
     by: '',
   },
   {

@@ -25,7 +25,7 @@ export interface AttemptsOptions {
   readonly shows: (reply: ValueReply) => boolean;
   /** The operation's label in transcripts and violation messages. */
   readonly name: string;
-  readonly say: (line: string) => void;
+  readonly trace: (line: string) => void;
   /** Requests that a process has received but not yet answered. */
   readonly unanswered: Map<object, { readonly host: Host | undefined; readonly name: string }>;
   readonly onEnd: (end: End) => void;
@@ -93,10 +93,10 @@ export class Attempts {
   }
 
   #arrive(node: SimNode, sentMs: number): void {
-    const { cluster, random, workload, request, name, say, unanswered } = this.#options;
+    const { cluster, random, workload, request, name, trace, unanswered } = this.#options;
     const { host } = node;
     let answers = 0;
-    say(`${name} arrives at ${node.name}`);
+    trace(`${name} arrives at ${node.name}`);
     const arrival = {};
     unanswered.set(arrival, { host, name: `${name} at ${node.name}` });
     node.execute(request, (reply) => {
@@ -104,7 +104,7 @@ export class Attempts {
       unanswered.delete(arrival);
       if (answers > 1) throw new Violation('every request is answered once', `${name} at ${node.name}`);
       const clock = node.now();
-      say(`${node.name} answers ${name}: ${describeReply(reply)}`);
+      trace(`${node.name} answers ${name}: ${describeReply(reply)}`);
       if (random.chance(workload.clientDrop)) return;
       cluster.scheduler.after(random.around(workload.clientDelayMs), undefined, () => {
         this.#options.clock.learn(node.name, { sentMs, receivedMs: cluster.scheduler.nowMs, clock });
@@ -138,7 +138,7 @@ export class Attempts {
   #failed(reply: Extract<Reply, { kind: 'error' }> | undefined): void {
     const { random, workload, clock, cluster } = this.#options;
     this.#lastError = reply ?? this.#lastError;
-    if (reply?.error.floor !== undefined) clock.follow(reply.error.floor, cluster.scheduler.nowMs);
+    if (reply?.error.floor !== undefined) clock.advancePast(reply.error.floor, cluster.scheduler.nowMs);
     if (this.#ended !== undefined || this.#open > 0) return;
     const retryable = reply === undefined || reply.error.retryable;
     if (retryable && this.#sent < ATTEMPTS_MAX && random.chance(workload.retries)) {

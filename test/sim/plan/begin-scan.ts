@@ -17,7 +17,7 @@ export interface ScanDeps {
   readonly ring: Ring;
   readonly recorder: Recorder;
   readonly ask: (node: SimNode, request: Request) => Reply | undefined;
-  readonly say: (line: string) => void;
+  readonly trace: (line: string) => void;
 }
 
 const WRITE_MS = 1_000;
@@ -27,15 +27,15 @@ const PAUSE_MS = 50;
 const ATTEMPTS_MAX = 4;
 
 /** Starts and returns the scanning clients, if the simulation plan has any. */
-export function beginScans(parts: ScanDeps): readonly (SimScan | SimListing)[] {
-  const { plan } = parts;
+export function beginScans(deps: ScanDeps): readonly (SimScan | SimListing)[] {
+  const { plan } = deps;
   const { scan } = plan;
   if (scan === undefined) return [];
-  const lasting = scan.lasting.filter((key) => writeLasting(key, parts));
-  writeTombstones(scan.deleted, parts);
+  const lasting = scan.lasting.filter((key) => writeLasting(key, deps));
+  writeTombstones(scan.deleted, deps);
   return Array.from({ length: scan.clients }, (_, index) => {
     const name = `scan${index + 1}`;
-    const options = { ...parts, scan, lasting, name, random: new Prng(plan.seed, name) };
+    const options = { ...deps, scan, lasting, name, random: new Prng(plan.seed, name) };
     const client =
       scan.request === 'scan' ? new SimScan(options) : new SimListing({ ...options, pageRecords: scan.pageRecords });
     client.start();
@@ -44,12 +44,12 @@ export function beginScans(parts: ScanDeps): readonly (SimScan | SimListing)[] {
 }
 
 /** Returns true once every replica holds the key. */
-function writeLasting(key: string, parts: ScanDeps): boolean {
-  const { plan, cluster, ring, recorder, ask } = parts;
+function writeLasting(key: string, deps: ScanDeps): boolean {
+  const { plan, cluster, ring, recorder, ask } = deps;
   const node = cluster.node(ring.primary(key));
   const label = `lasting ${key}`;
   const value = new TextEncoder().encode(label);
-  const request = writeOf(key, { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect: null }, parts);
+  const request = writeOf(key, { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect: null }, deps);
   if (request === undefined) return false;
   const { id } = request.operation;
   const call = { process: `first ${key}`, key, kind: 'put' } as const;
@@ -68,12 +68,12 @@ function writeLasting(key: string, parts: ScanDeps): boolean {
 }
 
 /** Deletes the keys concurrently. A delete that fails may leave a tombstone on only some replicas. */
-function writeTombstones(keys: readonly string[], parts: ScanDeps): void {
-  const { cluster, ring } = parts;
+function writeTombstones(keys: readonly string[], deps: ScanDeps): void {
+  const { cluster, ring } = deps;
   let open = 0;
   for (const key of keys) {
     const node = cluster.node(ring.primary(key));
-    const request = writeOf(key, { kind: 'delete', expect: null }, parts);
+    const request = writeOf(key, { kind: 'delete', expect: null }, deps);
     if (request === undefined) continue;
     open += 1;
     cluster.scheduler.after(0, node.host, () => node.execute(request, () => (open -= 1)));

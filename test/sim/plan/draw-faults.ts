@@ -30,7 +30,7 @@ export function drawMaintenance(
 }
 
 /** The names of all simulated machines, and of those that are cluster members at the start. */
-type Machines = Required<Pick<Plan, 'nodes' | 'keepers'>>;
+type Machines = Required<Pick<Plan, 'nodes' | 'initialMembers'>>;
 
 /**
  * Generates arbitrary joins and removals. Some have no effect, because they go to a non-member or would leave fewer
@@ -43,9 +43,9 @@ export function drawMembers({ nodes }: Machines, operations: number, random: Prn
 }
 
 /** Generates a valid sequence of joins and removals, each sent to a member during the first two thirds of the run. */
-export function drawPossibleMembers({ nodes, keepers }: Machines, operations: number, random: Prng): Fault[] {
+export function drawPossibleMembers({ nodes, initialMembers }: Machines, operations: number, random: Prng): Fault[] {
   const moments = Array.from({ length: random.pick([1, 2, 4]) }, () => random.below(Math.ceil((operations * 2) / 3)));
-  let members = keepers;
+  let members = initialMembers;
   return moments
     .toSorted((a, b) => a - b)
     .map((after): Fault => {

@@ -36,13 +36,13 @@ function withMembers(plan: Plan, random: Prng, drawChanges: typeof drawMembers):
   const nodes = ['n1', 'n2', 'n3', 'n4', 'n5'];
   const operations = plan.clients.reduce((sum, client) => sum + client.operations, 0);
   const faults = plan.faults.filter(({ kind }) => kind !== 'policy');
-  const keepers = nodes.slice(0, random.pick([3, 3, 4, 5]));
+  const initialMembers = nodes.slice(0, random.pick([3, 3, 4, 5]));
   return {
     ...plan,
     nodes,
-    keepers,
+    initialMembers,
     clockOffsetMs: { n4: 0, n5: 0, ...plan.clockOffsetMs },
-    faults: [...faults, ...drawChanges({ nodes, keepers }, operations, random)],
+    faults: [...faults, ...drawChanges({ nodes, initialMembers }, operations, random)],
   };
 }
 

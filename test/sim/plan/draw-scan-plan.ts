@@ -4,8 +4,8 @@ import { drawScans } from './draw-scans.js';
 import type { Fault, Plan } from './plan.js';
 import { Prng } from './prng.js';
 
-const LASTING = ['b', 'd', 'f', 'h'];
-const COMING_AND_GOING = ['a', 'c', 'e', 'g'];
+const STABLE_KEYS = ['b', 'd', 'f', 'h'];
+const CHURNING_KEYS = ['a', 'c', 'e', 'g'];
 /** Larger clock skew would make nodes reject each other's ballots and block all writes. */
 const OFFSET_MAX_MS = 200;
 
@@ -24,8 +24,8 @@ export function drawScanPlan(seed: number, scheduler?: SchedulerKind, hasMembers
   return {
     ...plan,
     policy: 'PC/EC',
-    keys: [...LASTING, ...COMING_AND_GOING].sort(),
-    scan: drawScans(LASTING, ['a', 'e'], random),
+    keys: [...STABLE_KEYS, ...CHURNING_KEYS].sort(),
+    scan: drawScans(STABLE_KEYS, ['a', 'e'], random),
     workload: {
       ...plan.workload,
       kinds: expires

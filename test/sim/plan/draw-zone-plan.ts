@@ -11,15 +11,15 @@ export function drawZonePlan(seed: number, scheduler?: SchedulerKind): Plan {
   const plan = drawMemberPlan(seed, scheduler);
   const random = new Prng(seed, 'zones');
   const operations = plan.clients.reduce((sum, client) => sum + client.operations, 0);
-  const keepers = NODES.slice(0, random.pick([4, 5, 6, 6]));
+  const initialMembers = NODES.slice(0, random.pick([4, 5, 6, 6]));
   const [zones, isInitial] = [drawZones(random), random.chance(0.25)];
   const assign = (assigned: Zones, latest: number): Fault => {
-    return { kind: 'zones', zones: assigned, via: random.pick(keepers), after: random.below(Math.ceil(latest)) };
+    return { kind: 'zones', zones: assigned, via: random.pick(initialMembers), after: random.below(Math.ceil(latest)) };
   };
   return {
     ...plan,
     nodes: NODES,
-    keepers,
+    initialMembers,
     zoning: { zones, isInitial },
     // A key that differs from run to run covers other ranges of the placement table.
     keys: [...plan.keys, `y${seed}`].sort(),
@@ -29,7 +29,7 @@ export function drawZonePlan(seed: number, scheduler?: SchedulerKind): Plan {
       ...(isInitial ? [] : [assign(zones, operations / 3)]),
       ...(random.chance(isInitial ? 0.7 : 0.2) ? [assign(drawZones(random), operations)] : []),
       ...(random.chance(isInitial ? 0.8 : 0.3)
-        ? drawPossibleMembers({ nodes: NODES, keepers }, operations, random)
+        ? drawPossibleMembers({ nodes: NODES, initialMembers }, operations, random)
         : []),
       ...(random.chance(0.5) ? [drawZoneOutage(zones, random.below(operations), random)] : []),
     ],

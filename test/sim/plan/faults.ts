@@ -6,20 +6,20 @@ import type { DiskCopy } from '../cluster/sim-disk.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import { zonesFor } from '../../../src/core/placement/zones.js';
 
-export type Say = (line: string) => void;
+export type Trace = (line: string) => void;
 
 export class Faults {
   readonly #cluster: SimCluster;
-  readonly #say: Say;
+  readonly #trace: Trace;
   #left: readonly Fault[];
   #operations = 0;
   #isHealed = false;
   readonly #copies = new Map<Fault, DiskCopy>();
 
-  constructor(cluster: SimCluster, faults: readonly Fault[], say: Say) {
+  constructor(cluster: SimCluster, faults: readonly Fault[], trace: Trace) {
     this.#cluster = cluster;
     this.#left = faults;
-    this.#say = say;
+    this.#trace = trace;
   }
 
   operationBegins(): void {
@@ -32,7 +32,7 @@ export class Faults {
     this.#left = this.#left.filter((fault) => fault.after >= this.#operations);
     for (const fault of due) {
       if (fault.kind === 'lose disk') this.#loseDisk(fault);
-      else begin(this.#cluster, fault, this.#say, () => this.#isHealed);
+      else begin(this.#cluster, fault, this.#trace, () => this.#isHealed);
     }
   }
 
@@ -43,7 +43,7 @@ export class Faults {
     node.crash();
     node.disk.replace(this.#copies.get(fault));
     node.hasVoted = false;
-    this.#say(`${fault.node} comes back with ${fault.copied === null ? 'an empty disk' : 'an old copy of its disk'}`);
+    this.#trace(`${fault.node} comes back with ${fault.copied === null ? 'an empty disk' : 'an old copy of its disk'}`);
     this.#cluster.scheduler.atTime(fault.forMs, undefined, () => node.start());
   }
 
@@ -74,33 +74,33 @@ export function heal(cluster: SimCluster): void {
 function begin(
   cluster: SimCluster,
   fault: Exclude<Fault, { kind: 'lose disk' }>,
-  say: Say,
+  trace: Trace,
   isHealed: () => boolean,
 ): void {
   const later = (forMs: number, what: string, run: () => void): void => {
     cluster.scheduler.atTime(forMs, undefined, () => {
       if (isHealed()) return;
-      say(what);
+      trace(what);
       run();
     });
   };
   switch (fault.kind) {
     case 'partition':
-      say(`partition: ${fault.name}${fault.stall ? ' (frames arrive afterwards)' : ''}`);
+      trace(`partition: ${fault.name}${fault.stall ? ' (frames arrive afterwards)' : ''}`);
       for (const path of fault.cut) cluster.network.cut(path, fault.stall);
       later(fault.forMs, `partition over: ${fault.name}`, () => {
         for (const path of fault.cut) cluster.network.healLink(path);
       });
       return;
     case 'crash':
-      say(`crash ${fault.nodes.join()}`);
+      trace(`crash ${fault.nodes.join()}`);
       for (const name of fault.nodes) cluster.node(name).crash();
       later(fault.forMs, `restart ${fault.nodes.join()}`, () => {
         for (const name of fault.nodes) cluster.node(name).start();
       });
       return;
     case 'pause':
-      say(`pause ${fault.node}`);
+      trace(`pause ${fault.node}`);
       cluster.node(fault.node).pause();
       later(fault.forMs, `resume ${fault.node}`, () => {
         cluster.node(fault.node).resume();
@@ -109,7 +109,7 @@ function begin(
     case 'slow disk': {
       const { speed } = cluster.node(fault.node).disk;
       const before = speed.writeMs;
-      say(`${fault.node}'s disk needs ${fault.writeMs} ms a write`);
+      trace(`${fault.node}'s disk needs ${fault.writeMs} ms a write`);
       speed.writeMs = fault.writeMs;
       later(fault.forMs, `${fault.node}'s disk is fast again`, () => {
         speed.writeMs = before;
@@ -117,23 +117,23 @@ function begin(
       return;
     }
     case 'lose link':
-      say(`lose link ${fault.from}>${fault.to}`);
+      trace(`lose link ${fault.from}>${fault.to}`);
       cluster.network.loseLink(fault.from, fault.to);
       return;
     case 'jump':
     case 'drift':
-      return skewClock(cluster, fault, say);
+      return skewClock(cluster, fault, trace);
     case 'zones':
-      return changeZones(cluster, fault, say, isHealed);
+      return changeZones(cluster, fault, trace, isHealed);
     case 'member':
     case 'collect':
     case 'policy':
-      runAdminOperation(cluster, fault, say);
+      runAdminOperation(cluster, fault, trace);
   }
 }
 
 /** Adds or removes a node. Keeps at least three members, because two cannot tolerate a failure. */
-function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind: 'member' }>, say: Say): void {
+function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind: 'member' }>, trace: Trace): void {
   const { layout } = cluster;
   const { nodes, zones } = layout.goal ?? layout;
   const isThere = nodes.includes(node);
@@ -144,19 +144,19 @@ function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind:
   const change: MemberChange = isThere
     ? { kind: 'remove', node }
     : { kind: 'add', node, at: addressesOf([node])[node]!, zone: zones && cluster.zones?.[node] };
-  say(`request to ${via}: ${change.kind} ${node}`);
+  trace(`request to ${via}: ${change.kind} ${node}`);
   if (isThere) {
     cluster.leaving.add(node);
-    cluster.coming.delete(node);
+    cluster.joining.delete(node);
   } else {
     cluster.leaving.delete(node);
-    cluster.coming.add(node);
+    cluster.joining.add(node);
     cluster.node(node).start();
   }
-  const takenOn = cluster.wishes.asked(node, !isThere);
+  const accepted = cluster.membershipRequests.asked(node, !isThere);
   cluster.node(via).changeMembers(change, (refused) => {
-    say(`${change.kind} ${node}: ${refused?.reason ?? 'accepted'}`);
-    if (refused === undefined) takenOn();
+    trace(`${change.kind} ${node}: ${refused?.reason ?? 'accepted'}`);
+    if (refused === undefined) accepted();
   });
 }
 
@@ -167,47 +167,47 @@ const ZONES_TRIES = 20;
 function changeZones(
   cluster: SimCluster,
   fault: Extract<Fault, { kind: 'zones' }>,
-  say: Say,
+  trace: Trace,
   isHealed: () => boolean,
   tries = 1,
 ): void {
   const zones = zonesFor((cluster.layout.goal ?? cluster.layout).nodes, fault.zones);
-  say(`request to ${fault.via}: zones ${JSON.stringify(zones)}`);
+  trace(`request to ${fault.via}: zones ${JSON.stringify(zones)}`);
   cluster.node(fault.via).changeMembers({ kind: 'zones', zones }, (refused) => {
-    say(`zones: ${refused?.reason ?? 'accepted'}`);
-    if (refused === undefined) return cluster.wishes.zonesAccepted();
+    trace(`zones: ${refused?.reason ?? 'accepted'}`);
+    if (refused === undefined) return cluster.membershipRequests.zonesAccepted();
     cluster.scheduler.atTime(ZONES_RETRY_MS, undefined, () => {
-      if (tries < ZONES_TRIES && !isHealed()) changeZones(cluster, fault, say, isHealed, tries + 1);
+      if (tries < ZONES_TRIES && !isHealed()) changeZones(cluster, fault, trace, isHealed, tries + 1);
     });
   });
 }
 
-function skewClock(cluster: SimCluster, fault: Extract<Fault, { kind: 'jump' | 'drift' }>, say: Say): void {
+function skewClock(cluster: SimCluster, fault: Extract<Fault, { kind: 'jump' | 'drift' }>, trace: Trace): void {
   const { clock } = cluster.node(fault.node);
   if (fault.kind === 'jump') {
-    say(`${fault.node}'s clock jumps by ${fault.byMs.toFixed(0)} ms`);
+    trace(`${fault.node}'s clock jumps by ${fault.byMs.toFixed(0)} ms`);
     clock.set(clock.offset + fault.byMs * 1_000);
     return;
   }
-  say(`${fault.node}'s clock drifts by ${fault.ppm.toFixed(0)} ppm`);
+  trace(`${fault.node}'s clock drifts by ${fault.ppm.toFixed(0)} ppm`);
   clock.set(clock.offset, fault.ppm);
 }
 
 function runAdminOperation(
   cluster: SimCluster,
   fault: Extract<Fault, { kind: 'member' | 'collect' | 'policy' }>,
-  say: Say,
+  trace: Trace,
 ): void {
-  if (fault.kind === 'member') return changeMember(cluster, fault, say);
+  if (fault.kind === 'member') return changeMember(cluster, fault, trace);
   const node = cluster.node(fault.node);
   if (fault.kind === 'collect') {
     node.collect(fault.key, (collected) => {
-      say(`${fault.node} ${collected ? 'purged' : 'could not purge'} ${fault.key}`);
+      trace(`${fault.node} ${collected ? 'purged' : 'could not purge'} ${fault.key}`);
     });
     return;
   }
-  say(`request to ${fault.node}: change the policy to ${fault.policy}`);
+  trace(`request to ${fault.node}: change the policy to ${fault.policy}`);
   node.changePolicy(fault.policy, ({ phase, reason }) => {
-    say(`${fault.node} changes to ${fault.policy}: ${phase}${reason === '' ? '' : `, ${reason}`}`);
+    trace(`${fault.node} changes to ${fault.policy}: ${phase}${reason === '' ? '' : `, ${reason}`}`);
   });
 }

@@ -87,7 +87,7 @@ export interface Plan {
   /** All machines, including any that join later. */
   readonly nodes: readonly string[];
   /** The initial members. Default: all machines. */
-  readonly keepers?: readonly string[] | undefined;
+  readonly initialMembers?: readonly string[] | undefined;
   /** The zone with which each machine starts or joins, and whether the cluster has zones from the start. */
   readonly zoning?: { readonly zones: Zones; readonly isInitial: boolean } | undefined;
   readonly replicas: number;

@@ -39,12 +39,12 @@ export function shrink(plan: Plan, violation: Violation, runsMax = 3_000): Shrun
 /** Runs a simplified plan with several seeds, because simplifying changes the event order and can hide the failure. */
 function trySeeds(plan: Plan, invariant: string): CandidateResult {
   let steps = 0;
-  for (let dice = 0; dice < SEEDS_PER_CANDIDATE; dice += 1) {
-    const thrown = { ...plan, seed: plan.seed + dice * 2 ** 32 };
+  for (let attempt = 0; attempt < SEEDS_PER_CANDIDATE; attempt += 1) {
+    const thrown = { ...plan, seed: plan.seed + attempt * 2 ** 32 };
     const result = runPlan(thrown);
     steps += result.steps;
     if (result.violation?.invariant !== invariant) continue;
-    return { plan: thrown, violation: result.violation, runs: dice + 1, steps };
+    return { plan: thrown, violation: result.violation, runs: attempt + 1, steps };
   }
   return { plan, violation: undefined, runs: SEEDS_PER_CANDIDATE, steps };
 }

@@ -25,7 +25,7 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'seat back',
+    name: 'votes restored',
     title: 'an outgoing replica votes again when another voter crashes, and pending requests then succeed',
     text: `
       nodes 4

@@ -83,7 +83,7 @@ export const SCAN_SCENARIOS: readonly DirectedScenario[] = [
     text: `
       a: put x 1 ttl 200ms at ALL via n1    => ok linearizable
       run 120ms
-      hold accept:n1>n2 accept:n1>n3 follow:n1>n2 follow:n1>n3
+      hold accept:n1>n2 accept:n1>n3 ownerWrite:n1>n2 ownerWrite:n1>n3
       b: put x 2 if a via n1                => waiting
       hold n1>n2 n1>n3
       run 20ms

@@ -23,9 +23,9 @@ export function describeOutcome(reply: Reply): string {
 }
 
 /** Describes each node's durable value for the key. */
-export function describeDisks(homes: readonly SimNode[], key: string): string {
-  const held = homes.map(({ name, disk }) => `${name} ${describe(disk.synced(key)?.state ?? null)}`);
-  const accepted = homes.map(({ disk }) => disk.synced(key)?.accepted);
+export function describeDisks(replicas: readonly SimNode[], key: string): string {
+  const held = replicas.map(({ name, disk }) => `${name} ${describe(disk.synced(key)?.state ?? null)}`);
+  const accepted = replicas.map(({ disk }) => disk.synced(key)?.accepted);
   const [first] = accepted;
   const same = accepted.every((ballot) => first !== undefined && ballot !== undefined && sameBallot(first, ballot));
   return `${held.join(', ')}${same ? ', one ballot' : ''}`;

@@ -8,12 +8,12 @@ const GRACE_MS = 100;
 /** Returns the key that scenarios call `x`. Its first three replicas are n1, n2 and n3, in that order if possible. */
 export function keyOfScenario(nodes: readonly string[], replicas: number): string {
   const ring = new Ring({ nodes, replicas });
-  const orders = ring.callersHomes.map((homes) => homes.slice(0, 3).join());
+  const orders = ring.userReplicaSets.map((replicas) => replicas.slice(0, 3).join());
   const wanted = ['n1,n2,n3', 'n1,n3,n2'].find((order) => orders.includes(order));
   if (wanted === undefined) throw new Error(`with ${nodes.length} nodes, no key has the replicas n1, n2 and n3`);
   for (let number = 0; ; number += 1) {
     const key = number === 0 ? 'a' : `a${number}`;
-    if (ring.homeReplicas(key).slice(0, 3).join() === wanted) return key;
+    if (ring.replicasOf(key).slice(0, 3).join() === wanted) return key;
   }
 }
 

@@ -230,7 +230,7 @@ class Scenario {
           this.#run(MOMENT_MS, () => this.perform(['disks']).includes(`n2 ${words[2]},`));
         else
           this.#cluster.run(Infinity, () =>
-            this.#cluster.nodes.some((one) => (one.seating?.epoch ?? 0) >= Number(words[2])),
+            this.#cluster.nodes.some((one) => (one.membershipView?.epoch ?? 0) >= Number(words[2])),
           );
         return true;
       case 'tombstones':
@@ -327,8 +327,9 @@ class Scenario {
     const offset = milliseconds(after('minted', words) ?? '0ms');
     const time = EPOCH + Math.round((this.#cluster.scheduler.nowMs + offset) * 1_000);
     const incarnation = Buffer.from(label.padEnd(8, '.')).toString('hex').slice(0, 16);
-    const { stand } = this.#cluster.node(after('via', words) ?? 'n1');
-    const form = expect === null && verb !== 'increment' ? formOf(stand?.policy ?? this.#policy, level) : 'consensus';
+    const { policyState } = this.#cluster.node(after('via', words) ?? 'n1');
+    const form =
+      expect === null && verb !== 'increment' ? formOf(policyState?.policy ?? this.#policy, level) : 'consensus';
     const operation = makeOperation({ time, node: `client-${label}`, incarnation, sub: 0 }, form, mutation);
     return { kind: 'mutate', key, level, timeoutMs, operation, name: after('op-id', words) ?? null };
   }

@@ -6,14 +6,14 @@ import { putOperation } from '../../core/register/operations.js';
 import { SdkSimulation } from './sdk-simulation.js';
 
 const KEY = 'busy';
-const REPLICAS = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 }).homeReplicas(KEY);
+const REPLICAS = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 }).replicasOf(KEY);
 
 export class BusyKey {
-  readonly #world: SdkSimulation;
+  readonly #simulation: SdkSimulation;
   #lastTime = 0;
 
   constructor(seed: number, writers: number) {
-    this.#world = new SdkSimulation(seed);
+    this.#simulation = new SdkSimulation(seed);
     const write = (): void => this.#send(0, this.#put('other'), null, write);
     for (let i = 0; i < writers; i += 1) write();
     this.#run(20);
@@ -32,17 +32,17 @@ export class BusyKey {
   }
 
   #run(ms: number, until?: () => boolean): void {
-    const { cluster } = this.#world;
+    const { cluster } = this.#simulation;
     cluster.run(cluster.scheduler.nowMs + ms, until);
   }
 
   #put(value: string): Operation {
-    this.#lastTime = Math.max(this.#lastTime + 1, this.#world.cluster.node(REPLICAS[0]!).now());
+    this.#lastTime = Math.max(this.#lastTime + 1, this.#simulation.cluster.node(REPLICAS[0]!).now());
     return putOperation(this.#lastTime, value, { form: 'consensus' });
   }
 
   #send(replica: number, operation: Operation, name: string | null, done: (reply: Reply) => void): void {
-    const { cluster, random } = this.#world;
+    const { cluster, random } = this.#simulation;
     const request = { kind: 'mutate', key: KEY, level: 'QUORUM', operation, name, timeoutMs: 900 } as const;
     cluster.scheduler.atTime(random.around(0.1), undefined, () =>
       cluster.node(REPLICAS[replica]!).execute(request, done),

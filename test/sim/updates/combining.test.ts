@@ -5,8 +5,13 @@ import type { FulcrumError } from '../../../src/core/errors.js';
 import { fails } from '../../client/client-fixture.js';
 import { append, increment, SdkSimulation } from './sdk-simulation.js';
 
-function scenario(title: string, body: (t: ExecutionContext, db: Client, world: SdkSimulation) => Promise<void>): void {
-  test.serial(title, (t) => new SdkSimulation().run(async (world) => body(t, await world.connect(), world)));
+function scenario(
+  title: string,
+  body: (t: ExecutionContext, db: Client, simulation: SdkSimulation) => Promise<void>,
+): void {
+  test.serial(title, (t) =>
+    new SdkSimulation().run(async (simulation) => body(t, await simulation.connect(), simulation)),
+  );
 }
 
 const hang = (): Promise<never> => new Promise(() => undefined);
@@ -58,20 +63,23 @@ scenario(
   },
 );
 
-scenario("an update function's error is not reported if its input value was never committed", async (t, db, world) => {
-  const other = await world.connect();
-  const take = async (stock = 1): Promise<number> => {
-    if (stock > 0) return stock - 1;
-    await other.put('k', 10);
-    throw new Error('out of stock');
-  };
-  t.like(await Promise.all([db.update('k', take), db.update('k', take)]), [{ value: 9 }, { value: 8 }]);
-});
+scenario(
+  "an update function's error is not reported if its input value was never committed",
+  async (t, db, simulation) => {
+    const other = await simulation.connect();
+    const take = async (stock = 1): Promise<number> => {
+      if (stock > 0) return stock - 1;
+      await other.put('k', 10);
+      throw new Error('out of stock');
+    };
+    t.like(await Promise.all([db.update('k', take), db.update('k', take)]), [{ value: 9 }, { value: 8 }]);
+  },
+);
 
 scenario(
   'slow update functions run once each until the deadline, and the remaining updates fail without effect',
-  async (t, db, world) => {
-    const slow = (n = 0): Promise<number> => world.sleep(11).then(() => n + 1);
+  async (t, db, simulation) => {
+    const slow = (n = 0): Promise<number> => simulation.sleep(11).then(() => n + 1);
     const outcomes = await Promise.all(
       Array.from({ length: 600 }, () =>
         db.update('k', slow, { attempts: 1 }).then(
@@ -97,8 +105,8 @@ scenario('an update function that hangs times out without failing other updates'
   t.deepEqual((await db.get('k')).value, ['a', 'b']);
 });
 
-scenario('a slow update function runs again if the value changed while it was running', async (t, db, world) => {
-  const slow = db.update<string[]>('k', (list) => world.sleep(1_000).then(() => append('slow')(list)));
+scenario('a slow update function runs again if the value changed while it was running', async (t, db, simulation) => {
+  const slow = db.update<string[]>('k', (list) => simulation.sleep(1_000).then(() => append('slow')(list)));
   await db.update('k', append('urgent'), { timeoutMs: 500 });
   t.like(await slow, { value: ['urgent', 'slow'], attempts: 2 });
 });
@@ -123,23 +131,23 @@ for (const [late, outcome, value] of [
 ] as const) {
   scenario(
     `a timeout during a shared write with a late ${late} does not fail the other updates`,
-    async (t, db, world) => {
+    async (t, db, simulation) => {
       const delays = [600];
-      const slow = await world.connect(({ kind }, direction) =>
+      const slow = await simulation.connect(({ kind }, direction) =>
         kind === 'mutate' && direction === late ? (delays.pop() ?? 1) : 1,
       );
       const [error] = await Promise.all([
         fails(t, slow.update('k', append('a'), { timeoutMs: 200 }), 'OUTCOME_UNKNOWN'),
         slow.update('k', append('b')),
       ]);
-      await world.sleep(1_000);
+      await simulation.sleep(1_000);
       t.like(await db.resolve('k', error.operation!), { outcome });
       t.deepEqual((await db.get('k')).value, value);
     },
   );
 }
 
-scenario('each update keeps the level and TTL that its options had when it was called', async (t, db, world) => {
+scenario('each update keeps the level and TTL that its options had when it was called', async (t, db, simulation) => {
   const options = { ttlMs: 1_000 };
   const all = [
     db.update('k', increment, { ttlMs: Infinity }),
@@ -153,7 +161,7 @@ scenario('each update keeps the level and TTL that its options had when it was c
     ['QUORUM', 'QUORUM', 'QUORUM', 'ALL'],
   );
   t.is((await db.get('k')).value, 4);
-  await world.sleep(2_000);
+  await simulation.sleep(2_000);
   t.false((await db.get('k')).found);
 });
 
@@ -168,8 +176,8 @@ scenario('each update function runs in the async context of its caller', async (
   t.deepEqual((await db.get('k')).value, ['a', 'b', 'c']);
 });
 
-scenario("updates beyond the client's limit on pending calls are refused", async (t, _, world) => {
-  const db = await world.connect(undefined, { maxInFlight: 1, maxWaiting: 1 });
+scenario("updates beyond the client's limit on pending calls are refused", async (t, _, simulation) => {
+  const db = await simulation.connect(undefined, { maxInFlight: 1, maxWaiting: 1 });
   await Promise.all([
     db.update('k', increment),
     db.update('k', increment),

@@ -11,23 +11,23 @@ const ROUND_TRIP_MS: Record<string, number> = { 'n1,n2': 80, 'n2,n3': 120, 'n1,n
 const distanceMs = (from: string, to: string): number => (ROUND_TRIP_MS[[from, to].sort().join()] ?? 1) / 2;
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
 
-function scenario(title: string, body: (t: ExecutionContext, world: SdkSimulation) => Promise<void>): void {
-  test.serial(title, (t) => new SdkSimulation().run((world) => body(t, world)));
+function scenario(title: string, body: (t: ExecutionContext, simulation: SdkSimulation) => Promise<void>): void {
+  test.serial(title, (t) => new SdkSimulation().run((simulation) => body(t, simulation)));
 }
 
 function keyOf(owner: string): string {
   const ring = new Ring({ nodes: NODES, replicas: 3 });
   return upTo(100)
     .map(String)
-    .find((key) => ring.homeReplicas(key)[0] === owner)!;
+    .find((key) => ring.replicasOf(key)[0] === owner)!;
 }
 
 /** Separates the nodes, and connects a client next to each node in `places`. */
-function acrossZones(world: SdkSimulation, places: string[]): Promise<Client[]> {
-  world.cluster.network.options.distanceMs = distanceMs;
+function acrossZones(simulation: SdkSimulation, places: string[]): Promise<Client[]> {
+  simulation.cluster.network.options.distanceMs = distanceMs;
   return Promise.all(
     places.map((place) =>
-      world.connect((_request, _direction, node) => distanceMs(place, node), { preferNodes: [place] }),
+      simulation.connect((_request, _direction, node) => distanceMs(place, node), { preferNodes: [place] }),
     ),
   );
 }
@@ -45,8 +45,8 @@ async function fiftyOrders(t: ExecutionContext, clients: Client[], key: string, 
 for (const count of [1, 5, 50]) {
   scenario(
     `50 updates with opIds from ${count} nearby clients succeed within the default timeout`,
-    async (t, world) => {
-      await fiftyOrders(t, await Promise.all(upTo(count).map(() => world.connect(() => 20))), 'k');
+    async (t, simulation) => {
+      await fiftyOrders(t, await Promise.all(upTo(count).map(() => simulation.connect(() => 20))), 'k');
     },
   );
 }
@@ -55,35 +55,38 @@ for (const owner of NODES) {
   for (const places of [['n1'], ['n2'], ['n3'], NODES]) {
     scenario(
       `50 updates with opIds from ${places.join()} of a key at ${owner} succeed within 30 s`,
-      async (t, world) => {
-        await fiftyOrders(t, await acrossZones(world, places), keyOf(owner), 30_000);
+      async (t, simulation) => {
+        await fiftyOrders(t, await acrossZones(simulation, places), keyOf(owner), 30_000);
       },
     );
   }
 
-  scenario(`five updates per second from each zone of a key at ${owner} all succeed`, async (t, world) => {
-    const [clients, key] = [await acrossZones(world, NODES), keyOf(owner)];
+  scenario(`five updates per second from each zone of a key at ${owner} all succeed`, async (t, simulation) => {
+    const [clients, key] = [await acrossZones(simulation, NODES), keyOf(owner)];
     await Promise.all(
-      clients.flatMap((db) => upTo(75).map((n) => world.sleep(200 * n).then(() => db.update(key, increment)))),
+      clients.flatMap((db) => upTo(75).map((n) => simulation.sleep(200 * n).then(() => db.update(key, increment)))),
     );
     t.is((await clients[0]!.get(key)).value, 225);
   });
 }
 
-scenario('a distant client with a slow function succeeds against near clients in a closed loop', async (t, world) => {
-  const state = { isDone: false, count: 0 };
-  const loops = upTo(3).map(async () => {
-    const db = await world.connect(() => 5);
-    for (; !state.isDone; state.count += 1) await db.update('k', increment);
-  });
-  const far = await world.connect(() => 90);
-  for (let n = 0; n < 4; n += 1)
-    await far.update<number>('k', (value) => world.sleep(200).then(() => increment(value)));
-  state.isDone = true;
-  await Promise.all(loops);
-  t.true(state.count > 12);
-  t.is((await far.get('k')).value, state.count + 4);
-});
+scenario(
+  'a distant client with a slow function succeeds against near clients in a closed loop',
+  async (t, simulation) => {
+    const state = { isDone: false, count: 0 };
+    const loops = upTo(3).map(async () => {
+      const db = await simulation.connect(() => 5);
+      for (; !state.isDone; state.count += 1) await db.update('k', increment);
+    });
+    const far = await simulation.connect(() => 90);
+    for (let n = 0; n < 4; n += 1)
+      await far.update<number>('k', (value) => simulation.sleep(200).then(() => increment(value)));
+    state.isDone = true;
+    await Promise.all(loops);
+    t.true(state.count > 12);
+    t.is((await far.get('k')).value, state.count + 4);
+  },
+);
 
 /** Runs an update that loses its first attempt, and so runs `retry` under a reservation. */
 function afterConflict(db: Client, retry: () => Promise<number | undefined>): Promise<unknown> {
@@ -98,10 +101,14 @@ for (const [what, retry, limitMs] of [
 ] as const) {
   scenario(
     `a client that reserves a key and ${what} delays other updates by less than ${limitMs} ms`,
-    async (t, world) => {
-      const [holder, other, { scheduler }] = [await world.connect(), await world.connect(), world.cluster];
+    async (t, simulation) => {
+      const [holder, other, { scheduler }] = [
+        await simulation.connect(),
+        await simulation.connect(),
+        simulation.cluster,
+      ];
       afterConflict(holder, retry).catch(() => undefined);
-      await world.sleep(100);
+      await simulation.sleep(100);
       const { version } = await other.get('k', { timeoutMs: 100 });
       await other.compareAndSet('k', 5, { expect: version!, timeoutMs: 100 });
       const startedMs = scheduler.nowMs;
@@ -111,19 +118,19 @@ for (const [what, retry, limitMs] of [
   );
 }
 
-scenario('nodes of wire version 10 receive no reservations', async (t, world) => {
+scenario('nodes of wire version 10 receive no reservations', async (t, simulation) => {
   const sent: Request[] = [];
-  const db = await world.connect((request) => Math.sign(sent.push(request)), {}, 10);
+  const db = await simulation.connect((request) => Math.sign(sent.push(request)), {}, 10);
   t.like(await afterConflict(db, () => Promise.resolve(7)), { value: 7, attempts: 2 });
   t.true(sent.every(({ reservation }) => reservation === undefined));
 });
 
 scenario(
   'an update does not start from a value that was overwritten before the update was called',
-  async (t, world) => {
-    const [db, other] = [await world.connect((_, way) => (way === 'reply' ? 100 : 1)), await world.connect()];
+  async (t, simulation) => {
+    const [db, other] = [await simulation.connect((_, way) => (way === 'reply' ? 100 : 1)), await simulation.connect()];
     const first = db.update('k', increment, { opId: 'first' });
-    while (!(await other.get('k')).found) await world.sleep(5);
+    while (!(await other.get('k')).found) await simulation.sleep(5);
     await other.put('k', 10);
     t.like(await Promise.all([first, db.update('k', () => undefined, { opId: 'second' })]), [
       { value: 1 },
@@ -134,18 +141,20 @@ scenario(
 
 for (const seed of upTo(3)) {
   test.serial(`seed ${seed}: pipelined updates lose nothing to message loss, duplicates and a rival`, (t) =>
-    new SdkSimulation(seed).run(async (world) => {
+    new SdkSimulation(seed).run(async (simulation) => {
       let observed = 0;
-      const [rival] = await acrossZones(world, ['n2']);
-      const db = await world.connect(({ reservation }) => {
+      const [rival] = await acrossZones(simulation, ['n2']);
+      const db = await simulation.connect(({ reservation }) => {
         if (reservation?.action === 'observe') observed += 1;
-        return world.random.chance(0.03) ? Infinity : world.random.around(20);
+        return simulation.random.chance(0.03) ? Infinity : simulation.random.around(20);
       });
       const send = (client: Client, opId: string): Promise<{ value: string[] | undefined }> =>
         client.update('k', append(opId), { opId, timeoutMs: 30_000 });
       const results = await Promise.all([
         ...upTo(16).map((n) => send(db, `op${n}`)),
-        ...[5, 12, 17, 18].map((n) => world.sleep(world.random.below(8_000)).then(() => send(rival!, `op${n}`))),
+        ...[5, 12, 17, 18].map((n) =>
+          simulation.sleep(simulation.random.below(8_000)).then(() => send(rival!, `op${n}`)),
+        ),
       ]);
       const list = (await rival!.get<string[]>('k')).value!;
       t.deepEqual(
@@ -162,12 +171,12 @@ for (const seed of upTo(3)) {
 
 for (const seed of upTo(3)) {
   test.serial(`seed ${seed}: a read that waited for a reservation includes every write acknowledged before it`, (t) =>
-    new SdkSimulation(seed).run(async (world) => {
-      const [writer, ...updaters] = await acrossZones(world, ['n1', ...NODES]);
+    new SdkSimulation(seed).run(async (simulation) => {
+      const [writer, ...updaters] = await acrossZones(simulation, ['n1', ...NODES]);
       let acknowledged = 0;
       const repeat = async (write: (atLeast: number) => Promise<{ value: number | undefined }>): Promise<void> => {
         for (let n = 0; n < 10; n += 1) {
-          await world.sleep(world.random.below(400));
+          await simulation.sleep(simulation.random.below(400));
           const { value } = await write(acknowledged);
           acknowledged = Math.max(acknowledged, value!);
         }

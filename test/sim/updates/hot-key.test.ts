@@ -3,13 +3,13 @@ import test from 'ava';
 import { SdkSimulation } from './sdk-simulation.js';
 
 test('a distant client writes a key whose window turns over while its request travels', async (t) => {
-  await new SdkSimulation().run(async (world) => {
-    const [near, far] = [await world.connect(), await world.connect(() => 25)];
+  await new SdkSimulation().run(async (simulation) => {
+    const [near, far] = [await simulation.connect(), await simulation.connect(() => 25)];
     const state = { isDone: false };
     const writers = Array.from({ length: 8 }, async () => {
       while (!state.isDone) await near.put('hot', 'near');
     });
-    await world.sleep(30);
+    await simulation.sleep(30);
     await t.notThrowsAsync(far.put('hot', 'far'));
     state.isDone = true;
     await Promise.all(writers);

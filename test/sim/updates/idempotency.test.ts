@@ -20,8 +20,8 @@ function contended(rival: Client, key: string): (n?: number) => Promise<number> 
 test.serial(
   'an update repeated with the same opId returns its first result, whatever its function does the second time',
   (t) =>
-    new SdkSimulation().run(async (world) => {
-      const [a, b, options] = [await world.connect(), await world.connect(), { opId: 'x'.repeat(255) }];
+    new SdkSimulation().run(async (simulation) => {
+      const [a, b, options] = [await simulation.connect(), await simulation.connect(), { opId: 'x'.repeat(255) }];
       const { version, receipt } = await a.update('k', contended(b, 'k'), options);
       t.false(receipt.replayed);
       for (const change of [increment, () => undefined, () => Promise.reject(new Error('already paid'))]) {
@@ -41,8 +41,8 @@ test.serial(
 );
 
 test.serial('an update whose function throws or changes nothing does not use up its opId', (t) =>
-  new SdkSimulation().run(async (world) => {
-    const [db, options] = [await world.connect(), { opId: 'x' }];
+  new SdkSimulation().run(async (simulation) => {
+    const [db, options] = [await simulation.connect(), { opId: 'x' }];
     await t.throwsAsync(
       db.update('k', () => Promise.reject(new Error('no')), options),
       { message: 'no' },
@@ -53,8 +53,8 @@ test.serial('an update whose function throws or changes nothing does not use up 
 );
 
 test.serial('an opId belongs to one key and one kind of write', (t) =>
-  new SdkSimulation().run(async (world) => {
-    const db = await world.connect();
+  new SdkSimulation().run(async (simulation) => {
+    const db = await simulation.connect();
     await db.put('k', 1, { opId: 'put' });
     await db.update('k', increment, { opId: 'update' });
     await fails(t, db.update('k', increment, { opId: 'put' }), 'OP_MISMATCH');
@@ -68,8 +68,8 @@ test.serial('an opId belongs to one key and one kind of write', (t) =>
 );
 
 test.serial('the names stored for an opId never change between SDK versions', (t) =>
-  new SdkSimulation().run(async (world) => {
-    const db = await world.connect();
+  new SdkSimulation().run(async (simulation) => {
+    const db = await simulation.connect();
     await db.update('k', increment, { opId: 'x' });
     const hash = createHmac('sha256', 'fulcrum-update').update('x').digest('base64url');
     t.like(await db.resolve('k', `update/${hash}/0`), { outcome: 'applied' });
@@ -78,8 +78,8 @@ test.serial('the names stored for an opId never change between SDK versions', (t
 );
 
 test.serial("a repeated collection update returns the first call's value, parsed by the collection's schema", (t) =>
-  new SdkSimulation().run(async (world) => {
-    const counts = (await world.connect()).collection('c/', z.string().transform(Number));
+  new SdkSimulation().run(async (simulation) => {
+    const counts = (await simulation.connect()).collection('c/', z.string().transform(Number));
     for (const replayed of [false, true]) {
       t.like(await counts.update('k', (n) => String(increment(n)), { opId: 'x' }), {
         key: 'k',
@@ -92,12 +92,12 @@ test.serial("a repeated collection update returns the first call's value, parsed
 
 for (const recovery of ['retry', 'resolve'] as const) {
   test.serial(`after a client crash at any message, ${recovery} finds the right outcome`, (t) =>
-    new SdkSimulation().run(async (world) => {
-      const db = await world.connect();
+    new SdkSimulation().run(async (simulation) => {
+      const db = await simulation.connect();
       for (let step = 0, finished = false; !finished; step += 1) {
         const [key, opId] = [`k${step}`, `op${step}`];
         let messages = 0;
-        const crashing = await world.connect(() => (messages++ < step ? 1 : Infinity), { timeoutMs: 300 });
+        const crashing = await simulation.connect(() => (messages++ < step ? 1 : Infinity), { timeoutMs: 300 });
         finished = await crashing.update(key, contended(db, key), { opId }).then(
           () => true,
           () => false,
@@ -115,14 +115,14 @@ for (const recovery of ['retry', 'resolve'] as const) {
   );
 }
 
-async function injectFaults(world: SdkSimulation): Promise<void> {
-  const { cluster, random } = world;
+async function injectFaults(simulation: SdkSimulation): Promise<void> {
+  const { cluster, random } = simulation;
   for (let round = 0; round < 8; round += 1) {
-    await world.sleep(random.around(100));
+    await simulation.sleep(random.around(100));
     const [node, peer] = random.shuffle(cluster.nodes);
     if (random.chance(0.6)) node!.crash();
     else cluster.network.cut(`${node!.name}>${peer!.name}`, random.chance(0.5));
-    await world.sleep(random.around(150));
+    await simulation.sleep(random.around(150));
     cluster.network.healAll();
     if (!node!.running) node!.start();
   }
@@ -133,10 +133,10 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
   test.serial(
     `seed ${seed}, ${policy}: under faults, updates apply at most once and report their outcome correctly`,
     (t) =>
-      new SdkSimulation(seed, policy).run(async (world) => {
-        const { random, cluster } = world;
+      new SdkSimulation(seed, policy).run(async (simulation) => {
+        const { random, cluster } = simulation;
         const lossy = (): number => (random.chance(0.03) ? Infinity : random.around(random.chance(0.05) ? 200 : 1));
-        const clients = await Promise.all([1, 2, 3].map(() => world.connect(lossy, { attemptTimeoutMs: 150 })));
+        const clients = await Promise.all([1, 2, 3].map(() => simulation.connect(lossy, { attemptTimeoutMs: 150 })));
         const [applied, notApplied] = [new Set<string>(), new Set<string>()];
         const send = async (db: Client, id: string, opId?: string): Promise<void> => {
           try {
@@ -157,17 +157,17 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
         const opIds = Array.from({ length: 15 }, (_, index) => `op${index}`);
         Object.assign(cluster.network.options, { delayMs: 1, drop: 0.01, duplicate: 0.02 });
         const work = opIds.map(async (id) => {
-          await world.sleep(random.below(2_000));
+          await simulation.sleep(random.below(2_000));
           const one = random.pick(clients);
           await Promise.all([
             ...clients.map((db) => send(db, id, id)),
             ...[1, 2, 3].map((n) => send(one, `${id}.${n}`)),
           ]);
         });
-        await Promise.all([injectFaults(world), ...work]);
+        await Promise.all([injectFaults(simulation), ...work]);
         cluster.network.options.drop = 0;
-        await world.sleep(6_000);
-        const db = await world.connect();
+        await simulation.sleep(6_000);
+        const db = await simulation.connect();
         for (const id of opIds) await send(db, id, id);
         for (const id of opIds) await resolve(db, id, id);
         const list = (await db.update('k', append('end'))).value!;

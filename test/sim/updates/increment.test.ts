@@ -6,16 +6,16 @@ import type { Client, FulcrumError } from '../../../src/index.js';
 import { SdkSimulation } from './sdk-simulation.js';
 
 /** Connects a client that sees only nodes of an older release, so that it falls back to compare-and-set. */
-const connectToOlder = (world: SdkSimulation): Promise<Client> => world.connect(undefined, {}, 10);
+const connectToOlder = (simulation: SdkSimulation): Promise<Client> => simulation.connect(undefined, {}, 10);
 
 for (const seed of [1, 2, 3, 4, 5, 6]) {
   test(`increments apply once despite lost messages and crashes (seed ${seed})`, (t) =>
-    new SdkSimulation(seed, seed % 2 === 0 ? 'PA/EL' : 'PC/EC').run(async (world) => {
-      const { random, cluster } = world;
+    new SdkSimulation(seed, seed % 2 === 0 ? 'PA/EL' : 'PC/EC').run(async (simulation) => {
+      const { random, cluster } = simulation;
       const values: number[] = [];
       let unknown = 0;
       const work = async (name: string): Promise<void> => {
-        const db = await world.connect(() => (random.chance(0.05) ? Infinity : random.around(20)));
+        const db = await simulation.connect(() => (random.chance(0.05) ? Infinity : random.around(20)));
         for (let call = 0; call < 25; call += 1) {
           await db.increment('n', 1, { opId: random.chance(0.3) ? `${name}${call}` : undefined }).then(
             ({ value }) => values.push(value),
@@ -25,15 +25,15 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
       };
       const crashEach = async (): Promise<void> => {
         for (const node of cluster.nodes) {
-          await world.sleep(random.around(800));
+          await simulation.sleep(random.around(800));
           node.crash();
-          await world.sleep(200);
+          await simulation.sleep(200);
           node.start();
         }
-        await world.sleep(3_000);
+        await simulation.sleep(3_000);
       };
       await Promise.all([work('a'), work('b'), work('c'), crashEach()]);
-      const { value: total } = await (await world.connect()).increment('n', 0);
+      const { value: total } = await (await simulation.connect()).increment('n', 0);
       t.true(values.length > 30 && values.every((value) => value <= total));
       t.is(new Set(values).size, values.length);
       t.true(total <= values.length + unknown);
@@ -41,8 +41,8 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
 }
 
 test('a burst of increments takes one round each and stops exactly at the bound', (t) =>
-  new SdkSimulation().run(async (world) => {
-    const db = await world.connect();
+  new SdkSimulation().run(async (simulation) => {
+    const db = await simulation.connect();
     await db.put('stock', 150);
     const calls = await Promise.allSettled(Array.from({ length: 200 }, () => db.increment('stock', -1, { min: 0 })));
     const outcomes = calls.map((call) =>
@@ -53,8 +53,8 @@ test('a burst of increments takes one round each and stops exactly at the bound'
   }));
 
 test('an opId applies once across the native path and the fallback, in any order', (t) =>
-  new SdkSimulation().run(async (world) => {
-    const [native, fallback] = [await world.connect(), await connectToOlder(world)];
+  new SdkSimulation().run(async (simulation) => {
+    const [native, fallback] = [await simulation.connect(), await connectToOlder(simulation)];
     for (const [key, first, second] of [
       ['a', native, fallback],
       ['b', fallback, native],
@@ -75,7 +75,7 @@ test('an opId applies once across the native path and the fallback, in any order
   }));
 
 test('the fallback gives the same answers as the native path', (t) =>
-  new SdkSimulation().run(async (world) => {
+  new SdkSimulation().run(async (simulation) => {
     const answers = async (db: Client, start: unknown): Promise<unknown[]> => {
       await (start === undefined ? db.delete('k') : db.put('k', start));
       const outcome = await db
@@ -88,14 +88,14 @@ test('the fallback gives the same answers as the native path', (t) =>
       const { value, expiresAtMs } = await db.get('k');
       return [outcome, value, expiresAtMs === undefined];
     };
-    const [native, fallback] = [await world.connect(), await connectToOlder(world)];
+    const [native, fallback] = [await simulation.connect(), await connectToOlder(simulation)];
     for (const start of [undefined, 1, -71, 1.5, '7', '07', 7n, Buffer.from('-7'), null, {}, 2 ** 53 - 1])
       t.deepEqual(await answers(fallback, start), await answers(native, start));
   }));
 
 test('a recorded history is valid when increments return a counter to earlier values', (t) =>
-  new SdkSimulation().run(async (world) => {
-    const db = recordHistory(await world.connect());
+  new SdkSimulation().run(async (simulation) => {
+    const db = recordHistory(await simulation.connect());
     await db.put('k', 1);
     await t.throwsAsync(db.create('k', 2));
     for (const by of [1, -1, 1]) {

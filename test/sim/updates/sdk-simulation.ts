@@ -65,7 +65,7 @@ export class SdkSimulation {
       requested: ignore,
       replied: ignore,
       answered: ignore,
-      stood: ignore,
+      policyStateChanged: ignore,
     };
     this.cluster = new SimCluster(
       { ...plan, seed, forwardsWrites: true, disk: { ...plan.disk, segmentBytes: 1 << 20 } },
@@ -100,7 +100,7 @@ export class SdkSimulation {
   }
 
   /** Advances the simulation until `body` has finished. */
-  async run(body: (world: SdkSimulation) => Promise<void>): Promise<void> {
+  async run(body: (simulation: SdkSimulation) => Promise<void>): Promise<void> {
     const state = { isDone: false };
     const result = body(this).finally(() => (state.isDone = true));
     result.catch(ignore);

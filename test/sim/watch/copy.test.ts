@@ -29,7 +29,12 @@ async function setUp(): Promise<Setup> {
       copied.add(key);
       return { existed: false };
     };
-    return new StoreCopy({ from, to: { put } as unknown as Client, place, tell: () => undefined }).run();
+    return new StoreCopy({
+      from,
+      to: { put } as unknown as Client,
+      checkpoint: place,
+      onProgress: () => undefined,
+    }).run();
   };
   return { cluster, from, copied, copy };
 }

@@ -23,7 +23,7 @@ const OBSERVER = {
   requested: ignore,
   replied: ignore,
   answered: ignore,
-  stood: ignore,
+  policyStateChanged: ignore,
 };
 
 interface Link {
@@ -52,9 +52,9 @@ export class WatchedCluster {
   connect(blocked: ReadonlySet<string> = new Set(), options: ClientOptions = {}): Promise<Client> {
     const clock = clockOf(new MachineClock(this.sim.scheduler, 0), { dead: false, paused: false, keep: ignore });
     const transports = { transport: this.#pipes(blocked), changes: this.#changes(blocked) };
-    const parts = { ...transports, clock, random: this.random, codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
+    const deps = { ...transports, clock, random: this.random, codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
     const warn = (code: string, message: string): void => void this.warnings.push(`${code}: ${message}`);
-    return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), { ...parts, warn }));
+    return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), { ...deps, warn }));
   }
 
   partitionAll(): void {

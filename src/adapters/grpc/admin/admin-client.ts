@@ -56,9 +56,9 @@ export class AdminClient implements AdminCalls {
   changePolicy(
     policy: Policy,
     timeoutMs: number,
-    hear: (step: PolicyStep) => void = () => undefined,
+    onStep: (step: PolicyStep) => void = () => undefined,
   ): Promise<PolicyStep> {
-    return this.#ask('ChangePolicy', { policy }, timeoutMs, hear);
+    return this.#ask('ChangePolicy', { policy }, timeoutMs, onStep);
   }
 
   async conflicts(after: string, limit: number, timeoutMs: number): Promise<ConflictPage> {
@@ -99,8 +99,8 @@ export class AdminClient implements AdminCalls {
     this.#connection.close();
   }
 
-  /** Calls a method and returns its last reply. `hear` receives every reply. */
-  #ask<T>(method: Method, request: object, timeoutMs: number, hear?: (reply: T) => void): Promise<T> {
+  /** Calls a method and returns its last reply. `onStep` receives every reply. */
+  #ask<T>(method: Method, request: object, timeoutMs: number, onStep?: (reply: T) => void): Promise<T> {
     const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE[method]!;
     return afterLookup(this.#address, async () => {
       if (this.#connection.isClosed)
@@ -109,7 +109,7 @@ export class AdminClient implements AdminCalls {
       try {
         await this.#connection.call(path, requestSerialize(request), timeoutMs, (message) => {
           last = responseDeserialize(message) as T;
-          hear?.(last);
+          onStep?.(last);
         });
         if (last === undefined) throw method === 'ChangePolicy' ? this.#unanswered() : new Error('no reply was sent');
         return last;
@@ -142,8 +142,8 @@ export class AdminClient implements AdminCalls {
   }
 
   #side({ value, encoding, ...rest }: SideMessage): ReportedSide {
-    const isWhole = !rest.deleted && value.length === rest.valueBytes;
-    return { ...rest, value: isWhole ? this.#decoded(value, encoding) : undefined };
+    const isComplete = !rest.deleted && value.length === rest.valueBytes;
+    return { ...rest, value: isComplete ? this.#decoded(value, encoding) : undefined };
   }
 
   #decoded(value: Buffer, encoding: string): unknown {

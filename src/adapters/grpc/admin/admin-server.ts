@@ -35,13 +35,13 @@ export interface AdminHandlerDeps {
   /** The source of the node's per-second statistics. */
   readonly live: LiveSource;
   readonly hello: () => Hello;
-  readonly editions: () => ClusterVersions;
+  readonly versions: () => ClusterVersions;
 }
 
 /** Returns the gRPC handlers of the Admin service, keyed by method name. */
-export function adminHandlers({ admin, live, hello, editions }: AdminHandlerDeps): Record<string, UntypedHandleCall> {
+export function adminHandlers({ admin, live, hello, versions }: AdminHandlerDeps): Record<string, UntypedHandleCall> {
   const status = (_call: ServerUnaryCall<object, object>, answer: sendUnaryData<object>): void => {
-    answer(null, { ...statusMessage(hello(), admin.stats()), ...editions() });
+    answer(null, { ...statusMessage(hello(), admin.stats()), ...versions() });
   };
   return {
     Status: status as UntypedHandleCall,
@@ -114,7 +114,7 @@ function watchHandler(live: LiveSource) {
 
 /** Builds the Status response from the subset of `stats` that the proto defines. */
 function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: NodeStats): object {
-  const { ready, stand, peers, repair, standing, members } = stats;
+  const { ready, policyState, peers, repair, memberStatus, members } = stats;
   return {
     cluster,
     ...process,
@@ -122,22 +122,22 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
     nodes,
     reachable: peers.filter(({ reachable }) => reachable).map(({ id }) => id),
     ready,
-    policy: stand.policy,
-    policyEpoch: stand.epoch,
-    policySettled: stand.settled,
-    settlingProgress: stand.settlingProgress,
+    policy: policyState.policy,
+    policyEpoch: policyState.epoch,
+    policySettled: policyState.settled,
+    settlingProgress: policyState.settlingProgress,
     keys: stats.keys,
     diskBytes: stats.disk && stats.disk.storeBytes + stats.disk.walBytes,
     memoryBytes: memoryUsage.rss(),
     peers,
     repair,
-    members: membersMessage(standing, members),
+    members: membersMessage(memberStatus, members),
   };
 }
 
-function membersMessage(standing: MemberStatus, { epoch, layout, lost, moved }: MemberStats): object {
+function membersMessage(memberStatus: MemberStatus, { epoch, layout, lost, moved }: MemberStats): object {
   const { move, ...rest } = layout;
-  return { ...standing, epoch, ...rest, next: move?.to, isSettling: move?.isSettling, lost, moved };
+  return { ...memberStatus, epoch, ...rest, next: move?.to, isSettling: move?.isSettling, lost, moved };
 }
 
 function conflictMessage({ key, discarded, winner, certain, heldBy, seenAt }: Conflict): object {

@@ -44,6 +44,6 @@ export function chaosHandlers(chaos: NodeChaos | undefined): Record<string, Unty
   };
 }
 
-function isWithin(value: number, most: number): boolean {
-  return Math.abs(value) <= most;
+function isWithin(value: number, max: number): boolean {
+  return Math.abs(value) <= max;
 }

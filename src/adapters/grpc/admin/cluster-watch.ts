@@ -25,7 +25,7 @@ class Subscription {
   /** Why the last stream ended. Cleared by the next sample. */
   failure: FulcrumError | undefined;
   readonly #clock: Clock;
-  readonly #dialling: Dialer;
+  readonly #dialer: Dialer;
   #end: (() => void) | undefined;
   #retry: Timer | undefined;
   #heard: { readonly sample: LiveSample; readonly atMs: number } | undefined;
@@ -34,11 +34,11 @@ class Subscription {
     readonly address: string,
     readonly node: string | undefined,
     clock: Clock,
-    dialling: Dialer,
+    dialer: Dialer,
     private readonly onSample: ClusterWatchOptions['onSample'],
   ) {
     this.#clock = clock;
-    this.#dialling = dialling;
+    this.#dialer = dialer;
     this.#watch();
   }
 
@@ -71,7 +71,7 @@ class Subscription {
         });
       },
     };
-    this.#end = watchNode(this.address, watcher, this.#dialling);
+    this.#end = watchNode(this.address, watcher, this.#dialer);
   }
 }
 
@@ -83,8 +83,8 @@ export class ClusterWatch {
    * arrives.
    */
   constructor({ nodes, clock, credentials, onSample }: ClusterWatchOptions) {
-    const dialling = createDialer(credentials);
-    this.#subscriptions = nodes.map(({ address, id }) => new Subscription(address, id, clock, dialling, onSample));
+    const dialer = createDialer(credentials);
+    this.#subscriptions = nodes.map(({ address, id }) => new Subscription(address, id, clock, dialer, onSample));
   }
 
   /** Whether every node has recently sent its statistics. */

@@ -14,19 +14,19 @@ export interface NodeWatcher {
 }
 
 /** Returns a function that cancels the subscription and its callbacks. The open stream keeps the process alive. */
-export function watchNode(address: string, watcher: NodeWatcher, dialling: Dialer = PLAIN): () => void {
+export function watchNode(address: string, watcher: NodeWatcher, dialer: Dialer = PLAIN): () => void {
   const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['Watch']!;
-  const { credentials: channel, options } = dialling(address);
+  const { credentials: channel, options } = dialer(address);
   const client = new Client(channelTarget(address), channel, options);
   const deserialize = responseDeserialize as (bytes: Buffer) => LiveSample;
   const call = client.makeServerStreamRequest<object, LiveSample>(path, requestSerialize, deserialize, {});
   let isOver = false;
-  const end = (told: boolean, reason?: FulcrumError): void => {
+  const end = (shouldNotify: boolean, reason?: FulcrumError): void => {
     if (isOver) return;
     isOver = true;
     call.cancel();
     client.close();
-    if (told) watcher.onEnd(reason);
+    if (shouldNotify) watcher.onEnd(reason);
   };
   call.on('data', (sample: LiveSample) => {
     if (!isOver) watcher.onSample(sample);

@@ -12,7 +12,7 @@ import { PROTO_FILES, PROTO_FOLDER } from '../proto-files.js';
 const VERSIONS = ['v1', 'v1alpha'] as const;
 const METHOD = 'ServerReflectionInfo';
 
-type Adding = Pick<Server, 'addService'>;
+type ServiceRegistry = Pick<Server, 'addService'>;
 type Info = MethodDefinition<unknown, unknown>;
 
 /** The method definition and handler captured from the reflection library. */
@@ -28,7 +28,7 @@ interface Stream {
   end(): void;
 }
 
-export function addReflection(server: Adding): void {
+export function addReflection(server: ServiceRegistry): void {
   let made: Promise<ReadonlyMap<string, Reflection>> | undefined;
   for (const version of VERSIONS) {
     const path = `/grpc.reflection.${version}.ServerReflection/${METHOD}`;
@@ -64,7 +64,7 @@ async function makeReflection(): Promise<ReadonlyMap<string, Reflection>> {
   ]);
   const protos = loadSync(PROTO_FILES, { includeDirs: [PROTO_FOLDER], ...PROTO_OPTIONS });
   const services = new Map<string, Reflection>();
-  const collector: Adding = {
+  const collector: ServiceRegistry = {
     addService: (definition, handlers) => {
       const info = definition[METHOD] as Info;
       services.set(info.path, { info, handle: handlers[METHOD] as unknown as Reflection['handle'] });

@@ -17,7 +17,7 @@ export interface UnaryResolve {
 export interface ResolveLookup {
   readonly request: MutateRequest;
   /** Whether the write was last-writer-wins, in which case it may exist on only one replica. */
-  readonly isLatency: boolean;
+  readonly isLww: boolean;
 }
 
 /** The next step after asking replicas whether a write was applied: ask more replicas, respond, or fail. */
@@ -31,11 +31,11 @@ export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): 
   const { key } = message;
   const problem = keyProblem(key);
   if (problem !== undefined) throw new CodecError(problem);
-  const [name, sought] = operationName === '' ? [null, knownOperation(operationId)] : [operationName, undefined];
-  const operation = makeOperation(sought?.id ?? mint(key), 'consensus', LOOK_UP);
+  const [name, writeRef] = operationName === '' ? [null, knownOperation(operationId)] : [operationName, undefined];
+  const operation = makeOperation(writeRef?.id ?? mint(key), 'consensus', LOOK_UP);
   return {
     request: { kind: 'mutate', key, level: 'QUORUM', operation, name, timeoutMs: timeoutOf(message) },
-    isLatency: sought !== undefined && sought.form !== 'consensus',
+    isLww: writeRef !== undefined && writeRef.form !== 'consensus',
   };
 }
 
@@ -43,15 +43,15 @@ export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): 
  * Interprets the replicas' answer to whether a write was applied. If a majority has not seen a last-writer-wins write,
  * returns a second query to all replicas, because any one of them may hold the write.
  */
-export function afterLookup({ request, isLatency }: ResolveLookup, reply: Reply): LookupResult {
+export function afterLookup({ request, isLww }: ResolveLookup, reply: Reply): LookupResult {
   if (reply.kind === 'mutated') return { message: { outcome: 'APPLIED', receipt: receiptMessage(reply) } };
-  const isLast = !isLatency || request.level === 'ALL';
+  const isLast = !isLww || request.level === 'ALL';
   if (reply.kind !== 'error') return { message: UNKNOWN };
   const { error, receipt, version = NO_VERSION, serverMicros = 0 } = reply;
   if (error.code === 'TOO_OLD' || error.code === 'OUTCOME_UNKNOWN') return { message: UNKNOWN };
   if (error.code !== 'CONDITION_FAILED') return request.level === 'ALL' ? { message: UNKNOWN } : { error: reply };
-  if (!isLast) return { isLatency, request: { ...request, level: 'ALL' } };
-  if (receipt === undefined || (isLatency && receipt.acks < receipt.required)) return { message: UNKNOWN };
+  if (!isLast) return { isLww, request: { ...request, level: 'ALL' } };
+  if (receipt === undefined || (isLww && receipt.acks < receipt.required)) return { message: UNKNOWN };
   return { message: { outcome: 'NOT_APPLIED', receipt: receiptMessage({ receipt, version, serverMicros }) } };
 }
 

@@ -115,18 +115,18 @@ export class UnaryServer {
   }
 
   #resolve(): UntypedHandleCall {
-    const toLook = (message: AnyMessage, deadline: Date | number): ResolveLookup => {
-      const { request, isLatency } = lookupOf(message, (key) => this.#minter.mint(key));
-      return { request: withDeadline(request, deadline), isLatency };
+    const toLookup = (message: AnyMessage, deadline: Date | number): ResolveLookup => {
+      const { request, isLww } = lookupOf(message, (key) => this.#minter.mint(key));
+      return { request: withDeadline(request, deadline), isLww };
     };
-    return this.#handle(toLook, (look, caller, answer) => this.#lookup(look, caller, answer));
+    return this.#handle(toLookup, (lookup, caller, answer) => this.#lookup(lookup, caller, answer));
   }
 
-  #handle<R>(toWork: (message: AnyMessage, deadline: Date | number) => R, carryOut: Executor<R>): UntypedHandleCall {
+  #handle<R>(toWork: (message: AnyMessage, deadline: Date | number) => R, execute: Executor<R>): UntypedHandleCall {
     const handle = (call: UnaryCall, caller: Caller, answer: Answer): void => {
       try {
         if (isMalformed(call.request)) throw new CodecError(call.request.malformed);
-        carryOut(toWork(call.request, call.getDeadline()), caller, answer);
+        execute(toWork(call.request, call.getDeadline()), caller, answer);
       } catch (error) {
         answer(unaryRefusal(error));
       }
@@ -146,7 +146,8 @@ export class UnaryServer {
   #counted(call: UnaryCall, { connection }: Caller, answer: sendUnaryData<object>): Answer {
     return (error, message, bytes = 0) => {
       if (bytes > 0 && !call.cancelled) {
-        if (!this.#unread.hasRoomFor(connection)) return answer(statusOf({ kind: 'error', error: REPLY_DROPPED }, ''));
+        if (!this.#unread.hasCapacityFor(connection))
+          return answer(statusOf({ kind: 'error', error: REPLY_DROPPED }, ''));
         this.#unread.count(connection, bytes);
         // grpc-js emits `cancelled` whenever a call ends, even successfully.
         call.once('cancelled', () => this.#unread.count(connection, -bytes));
@@ -171,14 +172,14 @@ export class UnaryServer {
     else execute(request, done);
   }
 
-  #lookup(look: ResolveLookup, caller: Caller, answer: Answer): void {
+  #lookup(lookup: ResolveLookup, caller: Caller, answer: Answer): void {
     const done = (reply: Reply): void => {
-      const looked = afterLookup(look, reply);
+      const looked = afterLookup(lookup, reply);
       if ('request' in looked) this.#lookup(looked, caller, answer);
       else if ('error' in looked) answer(statusOf(looked.error, ''));
       else answer(null, looked.message);
     };
-    this.#kv.execute(look.request, done, caller);
+    this.#kv.execute(lookup.request, done, caller);
   }
 }
 

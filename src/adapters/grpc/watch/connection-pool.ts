@@ -27,7 +27,7 @@ interface Connection {
 export class ConnectionPool {
   readonly #connections = new Set<Connection>();
 
-  constructor(private readonly dialling: Dialer) {}
+  constructor(private readonly dialer: Dialer) {}
 
   /** Reserves one stream on a connection to `node` at `address`. */
   acquire(address: string, node: string | undefined): Connection {
@@ -38,7 +38,7 @@ export class ConnectionPool {
       return connection;
     }
     const connection = {
-      session: new GrpcClientSession(address, this.dialling(address)),
+      session: new GrpcClientSession(address, this.dialer(address)),
       address,
       node,
       streams: 1,

@@ -15,7 +15,7 @@ interface KeyWatchMessage extends ChangedRange {
 
 type WatchCall = ServerWritableStream<KeyWatchMessage | { readonly malformed: string }, ChangePage>;
 
-const CROWDED = `This node has reached its limit of ${KEY_WATCHERS_MAX} watchers. Use another node, or retry later`;
+const TOO_MANY_WATCHERS = `This node has reached its limit of ${KEY_WATCHERS_MAX} watchers. Use another node, or retry later`;
 const USERS_NOT_LOADED = 'This node has not loaded the list of users yet. Retry shortly';
 const FORBIDDEN = 'This user may not read any key in the watched range. Grant read access, or watch another range';
 
@@ -54,7 +54,7 @@ function problemOf(request: WatchCall['request'], watchers: number): CallStatus 
   if ('malformed' in request) return refusal('INVALID_ARGUMENT', request.malformed);
   const problem = rangeProblem({ ...request, reverse: false });
   if (problem !== undefined) return refusal('INVALID_ARGUMENT', problem);
-  return watchers >= KEY_WATCHERS_MAX ? refusal('OVERLOADED', CROWDED) : undefined;
+  return watchers >= KEY_WATCHERS_MAX ? refusal('OVERLOADED', TOO_MANY_WATCHERS) : undefined;
 }
 
 function isForbidden({ from, to }: ChangedRange, grants: Grants): boolean {

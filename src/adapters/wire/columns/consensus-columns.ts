@@ -14,9 +14,11 @@ import { readTexts, writeTexts } from './variable-length-columns.js';
 
 type Proposal = PrepareMessage | AcceptMessage;
 
-/** Whether the columns can represent the message. They have no `precedent`, and use NO_BALLOT for a missing `base`. */
+/**
+ * Whether the columns can represent the message. They have no `skewEvidence`, and use NO_BALLOT for a missing `base`.
+ */
 export function fitsColumns(message: Proposal): boolean {
-  if (message.precedent !== undefined) return false;
+  if (message.skewEvidence !== undefined) return false;
   return message.kind === 'prepare' || message.base === undefined || !isNone(message.base);
 }
 
@@ -30,7 +32,7 @@ export function writePrepares(writer: FrameWriter, messages: readonly Proposal[]
 export function readPrepares(reader: FrameReader, count: number): PrepareMessage[] {
   const keys = readKeys(reader, count);
   const ballots = readBallots(reader, count, false);
-  return keys.map((key, i) => ({ kind: 'prepare', key, ballot: ballots[i]!, precedent: undefined }));
+  return keys.map((key, i) => ({ kind: 'prepare', key, ballot: ballots[i]!, skewEvidence: undefined }));
 }
 
 export function writeAccepts(writer: FrameWriter, messages: readonly AcceptMessage[]): void {
@@ -48,7 +50,7 @@ export function readAccepts(reader: FrameReader, count: number): AcceptMessage[]
     const { at, length } = reader.openColumn();
     const state = readState(reader.getBytes(at, length));
     const base = isNone(bases[i]!) ? undefined : bases[i];
-    return { kind: 'accept', key, ballot: ballots[i]!, state, precedent: undefined, base };
+    return { kind: 'accept', key, ballot: ballots[i]!, state, skewEvidence: undefined, base };
   });
 }
 

@@ -111,11 +111,11 @@ function openItems(reader: FrameReader, count: number): Items {
   return { count, lengths, at, length };
 }
 
-/** Copies chunks of about `most` bytes from the frame and slices them into items. */
+/** Copies chunks of about `max` bytes from the frame and slices them into items. */
 function cutRuns<R, T>(
   reader: FrameReader,
   { count, lengths, at: start }: Items,
-  most: number,
+  max: number,
   copy: (reader: FrameReader, from: number, to: number) => R,
   cut: (run: R, from: number, to: number) => T,
 ): T[] {
@@ -127,7 +127,7 @@ function cutRuns<R, T>(
     do {
       at += reader.getUint(lengths + i * 4);
       i += 1;
-    } while (i < count && at - runStart + reader.getUint(lengths + i * 4) <= most);
+    } while (i < count && at - runStart + reader.getUint(lengths + i * 4) <= max);
     const run = copy(reader, runStart, at);
     let from = 0;
     for (let j = first; j < i; j += 1) {

@@ -114,10 +114,10 @@ async function save(client: Client, to: string, options: BackupOptions, progress
     const listing = client.listKeys({ graceMs: STRAGGLER_GRACE_MS, onMissing });
     const read = entriesOf(listing, reader, new RateLimit(options.rate), progress);
     const entries = options.level === 'ALL' ? fromAllNodes(read, missing) : read;
-    const noted = new ManifestCapture(backupOf({ cluster, entries, clock: () => reader.clock, missing }));
-    if (to === '-') await pipeline(toTar(noted.files()), process.stdout, { end: false });
-    const written = to === '-' ? undefined : await saveBackup(to, noted.files());
-    const manifest = noted.manifest!;
+    const capture = new ManifestCapture(backupOf({ cluster, entries, clock: () => reader.clock, missing }));
+    if (to === '-') await pipeline(toTar(capture.files()), process.stdout, { end: false });
+    const written = to === '-' ? undefined : await saveBackup(to, capture.files());
+    const manifest = capture.manifest!;
     return { manifest, written: written ?? { parts: manifest.parts.length, bytes: manifest.bytes } };
   } finally {
     reader.close();

@@ -109,22 +109,27 @@ function isSameCluster({ cluster: one }: Client, { cluster: other }: Client): bo
 }
 
 async function copyAll(from: Client, to: Client, url: string, options: CopyOptions, output: Output): Promise<ExitCode> {
-  const place = new CopyCheckpoint(from.cluster.name, url);
-  const isResumed = (await place.read()) !== undefined;
+  const checkpoint = new CopyCheckpoint(from.cluster.name, url);
+  const isResumed = (await checkpoint.read()) !== undefined;
   const follow = options.follow === true ? untilStopped() : undefined;
   // The progress bar has no total when the copy resumes from a checkpoint or runs with --follow.
   const total = isResumed || follow !== undefined ? undefined : await countOf(from);
   const since = performance.now();
   const progress = startProgress('copy', total, 'keys');
-  const work = new StoreCopy({ from, to, place, tell: ({ put, deleted }) => progress.update(put + deleted) });
+  const work = new StoreCopy({
+    from,
+    to,
+    checkpoint,
+    onProgress: ({ put, deleted }) => progress.update(put + deleted),
+  });
   try {
     await work.run(follow);
   } catch (error) {
-    throw stopped(error, place);
+    throw stopped(error, checkpoint);
   } finally {
     progress.stop();
   }
-  if (follow === undefined) await place.remove();
+  if (follow === undefined) await checkpoint.remove();
   const { put, deleted } = work.written;
   const rate = rateOf(put + deleted, since);
   const summary = `copied ${describeRate(put + deleted, rate)}${deleted > 0 ? `; ${deleted} of them deletions` : ''}`;

@@ -156,9 +156,9 @@ async function fill(
     refuseSameName(manifest, cluster);
     if (problems.length > 0)
       throw new Error(`The backup is damaged or incomplete, and nothing was restored: ${problems.join('; ')}`);
-    const notes = initialMetadata(manifest, cluster, ring);
+    const metadata = initialMetadata(manifest, cluster, ring);
     for (const node of nodes) {
-      await node.write({ records: [], notes: notes(node.id) });
+      await node.write({ records: [], metadata: metadata(node.id) });
       await node.close();
     }
     if (isNew) await writeClusterFile(cluster.file, cluster.topology);
@@ -176,13 +176,13 @@ async function write(entries: readonly BackupEntry[], nodes: readonly RestoredNo
   const users = records.find(({ key }) => key === USERS_KEY)?.record.state?.value;
   const written = nodes.map(async (node) => {
     if (users) await node.saveUsers(new TextDecoder().decode(users));
-    const own = records.filter(({ key }) => ring.homeReplicas(key).includes(node.id));
-    const notes = own.map(({ key }): MetadataChange => ({
+    const own = records.filter(({ key }) => ring.replicasOf(key).includes(node.id));
+    const metadata = own.map(({ key }): MetadataChange => ({
       space: 'place',
       name: leafIndexName(key),
       bytes: new Uint8Array(0),
     }));
-    if (own.length > 0) await node.write({ records: own, notes });
+    if (own.length > 0) await node.write({ records: own, metadata });
   });
   await Promise.all(written);
 }
@@ -198,9 +198,9 @@ function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ri
   const floor: Ballot = { time, node: 'backup', incarnation: sha256(manifest.cluster).slice(0, 16), sub: 0 };
   const logOf = (id: string): string => sha256(JSON.stringify([manifest, topology.name, id])).slice(0, 16);
   const logs = Object.fromEntries(ring.nodes.map((id) => [id, logOf(id)]));
-  const seats = { ...configOfFile(topology), epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
+  const config = { ...configOfFile(topology), epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
   const members = { nodes: ring.nodes, replicas: ring.replicas };
-  return (id) => [floorEntry(floor), walIdEntry(logs[id]!), membershipConfigEntry(seats), membersEntry(members)];
+  return (id) => [floorEntry(floor), walIdEntry(logs[id]!), membershipConfigEntry(config), membersEntry(members)];
 }
 
 function startOf({ file }: ClusterFile, { cluster, id }: RestoreOptions): string {

@@ -40,8 +40,8 @@ async function members({ acceptLoss, ...options }: MembersOptions, output: Outpu
 
 async function accept(lost: readonly string[], options: NodesOptions, output: Output): Promise<void> {
   const known = await withAdmin(options, (admin) => admin.changeMembers({ kind: 'accept-loss', lost }));
-  const said = `The loss of ${lost.join(', ')} is accepted: the cluster continues with the remaining nodes' data`;
-  output.result({ accepted: true, lost, ...known }, said, ...memberTable(known, output));
+  const text = `The loss of ${lost.join(', ')} is accepted: the cluster continues with the remaining nodes' data`;
+  output.result({ accepted: true, lost, ...known }, text, ...memberTable(known, output));
 }
 
 /** Formats the membership table, with the status of any rebalance or rolling upgrade. */

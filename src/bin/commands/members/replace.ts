@@ -39,8 +39,8 @@ async function replace(id: string, options: ClusterOptions, output: Output): Pro
     await startLocalNode(cluster, node, 'listening');
   }
   const progress = startProgress(`replace ${id}`, 100, '%');
-  const onLearnt = (share: number): void => progress.update(Math.floor(share * 100));
-  const pid = await awaitNode(cluster, node, 'ready', onLearnt).finally(() => progress.stop());
+  const onProgress = (share: number): void => progress.update(Math.floor(share * 100));
+  const pid = await awaitNode(cluster, node, 'ready', onProgress).finally(() => progress.stop());
   output.result(
     { node: id, pid, aside },
     `${id} recovered its data from the other replicas and is voting again (pid ${pid})`,

@@ -61,19 +61,19 @@ const GROUPS: readonly { readonly name: string; readonly of: (counts: Counts) =>
 
 function timeline(slices: readonly Counts[]): string {
   const sums = slices.map((counts) => GROUPS.map(({ of }) => of(counts)));
-  const most = Math.max(1, ...sums.map((parts) => parts.reduce((sum, part) => sum + part, 0)));
+  const max = Math.max(1, ...sums.map((parts) => parts.reduce((sum, part) => sum + part, 0)));
   const step = WIDTH / slices.length;
   const bars = sums.flatMap((parts, index) => {
     let bottom = HEIGHT;
     return parts.map((part, group) => {
-      const height = (part / most) * HEIGHT;
+      const height = (part / max) * HEIGHT;
       bottom -= height;
       return rectangle(GROUPS[group]!.name, index * step + 1, bottom, step - 2, height);
     });
   });
   const legend = GROUPS.map(({ name }) => `<i class="${name}"></i>${name}`).join('');
-  const label = `Reads in the last five minutes; at most ${most} in ${SLICE_MS / 1_000} seconds`;
-  return `<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${label}">${bars.join('')}<text x="4" y="12">${most} in ${SLICE_MS / 1_000} s</text></svg><p>${legend}</p>`;
+  const label = `Reads in the last five minutes; at most ${max} in ${SLICE_MS / 1_000} seconds`;
+  return `<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${label}">${bars.join('')}<text x="4" y="12">${max} in ${SLICE_MS / 1_000} s</text></svg><p>${legend}</p>`;
 }
 
 function rectangle(name: string, x: number, y: number, width: number, height: number): string {

@@ -24,7 +24,7 @@ export class HotKeys {
   constructor(private readonly capacity: number) {}
 
   add(name: string, isGiven: boolean): void {
-    const one = this.#watched.get(name) ?? this.#takeIn(name);
+    const one = this.#watched.get(name) ?? this.#startTracking(name);
     one.count += 1;
     if (isGiven) one.given += 1;
   }
@@ -37,7 +37,7 @@ export class HotKeys {
       .slice(0, limit);
   }
 
-  #takeIn(name: string): Watched {
+  #startTracking(name: string): Watched {
     const error = this.#watched.size < this.capacity ? 0 : this.#dropLeast();
     const one = { count: error, error, given: 0 };
     this.#watched.set(name, one);
@@ -45,9 +45,9 @@ export class HotKeys {
   }
 
   #dropLeast(): number {
-    let [leastName, least] = ['', Infinity];
-    for (const [name, { count }] of this.#watched) if (count < least) [leastName, least] = [name, count];
+    let [leastName, min] = ['', Infinity];
+    for (const [name, { count }] of this.#watched) if (count < min) [leastName, min] = [name, count];
     this.#watched.delete(leastName);
-    return least;
+    return min;
   }
 }

@@ -8,8 +8,8 @@ export const CLIENTS: readonly Command[] = [
   {
     name: 'CLIENT',
     arity: -2,
-    isAlone: true,
-    amidMulti: 'refused',
+    isBarrier: true,
+    duringMulti: 'refused',
     summary: 'Inspects or configures this connection.',
     run: client,
   },

@@ -37,14 +37,14 @@ export interface Command {
   /** Whether the command can access any key of a database, as SCAN does. */
   readonly isKeyspaceWide?: true;
   /** Makes the command a pipeline barrier: it waits for earlier commands, and later commands wait for it. */
-  readonly isAlone?: true;
+  readonly isBarrier?: true;
   /** Whether the command is allowed before authentication. */
   readonly isOpen?: true;
   /**
    * How the command behaves between MULTI and EXEC: `atOnce` runs it immediately and `refused` rejects it. By default
    * it is queued.
    */
-  readonly amidMulti?: 'atOnce' | 'refused';
+  readonly duringMulti?: 'atOnce' | 'refused';
   /** The command's effect if it names one distinct key. Transactions and scripts combine these into one write. */
   readonly edit?: EditParser;
   /** Replaces `keys` and `edit` in a transaction for a script, whose arguments state how many keys it has. */

@@ -18,8 +18,8 @@ export const CONNECTION: readonly Command[] = [
     name: 'HELLO',
     arity: -1,
     isOpen: true,
-    isAlone: true,
-    amidMulti: 'refused',
+    isBarrier: true,
+    duringMulti: 'refused',
     summary: 'Selects the protocol version, RESP2 or RESP3.',
     run: hello,
   },
@@ -27,16 +27,16 @@ export const CONNECTION: readonly Command[] = [
     name: 'AUTH',
     arity: -2,
     isOpen: true,
-    isAlone: true,
-    amidMulti: 'refused',
+    isBarrier: true,
+    duringMulti: 'refused',
     summary: 'Authenticates the connection.',
     run: auth,
   },
-  { name: 'SELECT', arity: 2, isAlone: true, summary: 'Selects a database, 0 to 15.', run: select },
+  { name: 'SELECT', arity: 2, isBarrier: true, summary: 'Selects a database, 0 to 15.', run: select },
   {
     name: 'WAIT',
     arity: 3,
-    isAlone: true,
+    isBarrier: true,
     summary: 'Returns how many replicas beyond the first stored the last write.',
     run: wait,
   },
@@ -44,8 +44,8 @@ export const CONNECTION: readonly Command[] = [
     name: 'QUIT',
     arity: -1,
     isOpen: true,
-    isAlone: true,
-    amidMulti: 'atOnce',
+    isBarrier: true,
+    duringMulti: 'atOnce',
     summary: 'Ends the connection.',
     run: quit,
   },
@@ -53,8 +53,8 @@ export const CONNECTION: readonly Command[] = [
     name: 'RESET',
     arity: 1,
     isOpen: true,
-    isAlone: true,
-    amidMulti: 'atOnce',
+    isBarrier: true,
+    duringMulti: 'atOnce',
     summary: 'Resets the connection to its initial state.',
     run: reset,
   },
@@ -144,6 +144,6 @@ function quit({ session }: CommandCall): RespReply {
 }
 
 function reset({ session, endpoint }: CommandCall): RespReply {
-  session.reset(endpoint.anybody);
+  session.reset(endpoint.anonymousUser);
   return new Status('RESET');
 }

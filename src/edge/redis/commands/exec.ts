@@ -8,8 +8,8 @@ import { recordReceipt, type CommandCall } from './command.js';
 import { REPLY_BYTES_MAX, weakerReceipt } from './multi-key.js';
 
 /**
- * How long a WATCH of a key without a version is valid. It is shorter than the tombstone grace period, after which a key
- * that was created and deleted has no version again.
+ * How long a WATCH of a key without a version is valid. It is shorter than the tombstone grace period, after which a
+ * key that was created and deleted has no version again.
  */
 const UNVERSIONED_WATCH_MS = 3_600_000;
 /** Number of commands after which a transaction yields to the event loop, which it may share with a node. */
@@ -57,7 +57,7 @@ async function stepOf(command: QueuedCommand): Promise<AsyncEdit> {
   let reply: RespReply;
   try {
     if (command.scope !== undefined) return command.toEdit();
-    ({ reply } = await command.carryOut());
+    ({ reply } = await command.execute());
   } catch (error) {
     reply = replyFailure(error);
   }
@@ -94,7 +94,7 @@ export async function execInOrder(call: CommandCall, transaction: Transaction): 
   let bytes = 0;
   let skipped: ErrorReply | undefined;
   for (const group of transaction.groups()) {
-    const answers = skipped === undefined ? await Promise.all(group.map((command) => command.carryOut())) : [];
+    const answers = skipped === undefined ? await Promise.all(group.map((command) => command.execute())) : [];
     for (const [index, { isWrite }] of group.entries()) {
       const { reply, receipt } = answers[index] ?? { reply: skipped!, receipt: undefined };
       replies.push(reply);

@@ -8,7 +8,7 @@ export const FULCRUM: readonly Command[] = [
   {
     name: 'FULCRUM',
     arity: -2,
-    isAlone: true,
+    isBarrier: true,
     summary: 'FULCRUM LEVEL sets the consistency level; FULCRUM RECEIPT returns the last receipt.',
     run: fulcrum,
   },
@@ -39,11 +39,11 @@ function level({ words, session }: CommandCall): RespReply {
 function receipt({ session }: CommandCall): RespReply {
   if (session.receipt === undefined) return null;
   return new MapReply(
-    Object.entries(session.receipt).map(([name, value]: [string, Receipt[keyof Receipt]]) => [name, told(value)]),
+    Object.entries(session.receipt).map(([name, value]: [string, Receipt[keyof Receipt]]) => [name, toReply(value)]),
   );
 }
 
-function told(value: Receipt[keyof Receipt]): RespReply {
+function toReply(value: Receipt[keyof Receipt]): RespReply {
   if (typeof value === 'number' && Number.isSafeInteger(value)) return value;
   if (typeof value !== 'object') return String(value ?? '');
   return 'datacenter' in value ? new MapReply(Object.entries(value)) : value;

@@ -96,11 +96,11 @@ function persist(): Edit {
       : { reply: 1, next: { value: held.value, expiresAtMs: undefined } };
 }
 
-function ttlCommand(name: string, summary: string, tell: (leftMs: number, atMs: number) => number): Command {
+function ttlCommand(name: string, summary: string, toReply: (leftMs: number, atMs: number) => number): Command {
   const edit: Edit = (held, nowMs) => {
     if (held === null) return { reply: NO_KEY, next: held };
     const { expiresAtMs } = held;
-    const reply = expiresAtMs === undefined ? NO_EXPIRY : tell(Math.max(0, expiresAtMs - nowMs), expiresAtMs);
+    const reply = expiresAtMs === undefined ? NO_EXPIRY : toReply(Math.max(0, expiresAtMs - nowMs), expiresAtMs);
     return { reply, next: held };
   };
   return readCommand(name, 2, summary, () => edit);

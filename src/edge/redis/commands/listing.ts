@@ -23,7 +23,7 @@ export const LISTING: readonly Command[] = [
   {
     name: 'SCAN',
     arity: -2,
-    isAlone: true,
+    isBarrier: true,
     isKeyspaceWide: true,
     summary: 'Iterates over keys with a cursor.',
     run: scan,
@@ -31,7 +31,7 @@ export const LISTING: readonly Command[] = [
   {
     name: 'KEYS',
     arity: 2,
-    isAlone: true,
+    isBarrier: true,
     isKeyspaceWide: true,
     summary: 'Returns up to 100,000 keys that match a pattern.',
     run: keys,
@@ -39,7 +39,7 @@ export const LISTING: readonly Command[] = [
   {
     name: 'DBSIZE',
     arity: 1,
-    isAlone: true,
+    isBarrier: true,
     isKeyspaceWide: true,
     summary: 'Counts the keys by scanning all of them.',
     run: dbsize,
@@ -60,14 +60,14 @@ interface ScanOptions {
 async function scan({ words, session, endpoint }: CommandCall): Promise<RespReply> {
   const cursor = words.text(1);
   const { pattern, count, isEmpty } = scanOptionsIn(words);
-  const after = cursor === BEGINNING ? undefined : endpoint.places.find(cursor);
+  const after = cursor === BEGINNING ? undefined : endpoint.scanCursors.find(cursor);
   if (cursor !== BEGINNING && after === undefined) throw unknownCursor(cursor);
   const found: Uint8Array[] = [];
   let looked = 0;
   for await (const some of listed(session, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
     if (!isEmpty) found.push(...matching(some, session.database, pattern));
     looked += some.length;
-    if (looked >= count) return [endpoint.places.keep(some.at(-1)!), found];
+    if (looked >= count) return [endpoint.scanCursors.keep(some.at(-1)!), found];
   }
   return [BEGINNING, found];
 }
@@ -108,7 +108,7 @@ function flushing(name: string, scope: string, list: KeyLister): Command {
   return {
     name,
     arity: -1,
-    isAlone: true,
+    isBarrier: true,
     isKeyspaceWide: true,
     isWrite: true,
     summary,
@@ -153,7 +153,10 @@ function matching(stored: readonly string[], selected: number, pattern: string):
     .map(({ key }) => bytesOfKey(key));
 }
 
-/** Yields pages of stored keys that include the selected database's matches, narrowed to the pattern's literal prefix if it has one. */
+/**
+ * Yields pages of stored keys that include the selected database's matches, narrowed to the pattern's literal prefix if
+ * it has one.
+ */
 async function* listed(
   { store, database }: RedisSession,
   pattern: string,

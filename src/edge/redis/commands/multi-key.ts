@@ -36,7 +36,7 @@ export async function forEach<T, R extends WithReceipt>(
     if (failed.length > 0) throw partialFailure(failed[0]!.reason, failed.length, items.length, from + some.length);
     for (const one of some) if (one.status === 'fulfilled') results.push(one.value);
     bytes = results.reduce((sum, result) => sum + sizeOf(result), 0);
-    if (bytes > REPLY_BYTES_MAX) throw tooMuch();
+    if (bytes > REPLY_BYTES_MAX) throw replyTooLarge();
     from += some.length;
   }
   for (const { receipt } of results) call.receipt = weakerReceipt(receipt, call.receipt);
@@ -59,6 +59,6 @@ function partialFailure(reason: unknown, failed: number, all: number, tried: num
   );
 }
 
-export function tooMuch(): ErrorReply {
+export function replyTooLarge(): ErrorReply {
   return new ErrorReply(`ERR The values exceed ${REPLY_BYTES_MAX} bytes in total. Request fewer keys per command.`);
 }

@@ -12,30 +12,30 @@ export const PUBSUB: readonly Command[] = [
   {
     name: 'SUBSCRIBE',
     arity: -2,
-    isAlone: true,
-    amidMulti: 'refused',
+    isBarrier: true,
+    duringMulti: 'refused',
     summary: 'Subscribes to keyspace notification channels.',
     run: (call) => begin(call, 'subscribe'),
   },
   {
     name: 'PSUBSCRIBE',
     arity: -2,
-    isAlone: true,
-    amidMulti: 'refused',
+    isBarrier: true,
+    duringMulti: 'refused',
     summary: 'Subscribes to channels that match patterns.',
     run: (call) => begin(call, 'psubscribe'),
   },
   {
     name: 'UNSUBSCRIBE',
     arity: -1,
-    amidMulti: 'refused',
+    duringMulti: 'refused',
     summary: 'Unsubscribes from channels.',
     run: (call) => end(call, 'unsubscribe'),
   },
   {
     name: 'PUNSUBSCRIBE',
     arity: -1,
-    amidMulti: 'refused',
+    duringMulti: 'refused',
     summary: 'Unsubscribes from patterns.',
     run: (call) => end(call, 'punsubscribe'),
   },
@@ -53,7 +53,7 @@ async function begin({ words, session }: CommandCall, how: 'subscribe' | 'psubsc
   if (subscriptions.count + names.length > CHANNELS_MAX)
     throw new ErrorReply('ERR too many channels for one connection');
   const present = how === 'subscribe' ? subscriptions.channels : subscriptions.patterns;
-  await session.hearing;
+  await session.feedReady;
   return new MultiReply(
     names.map((name) => {
       present.add(name);
@@ -78,7 +78,7 @@ function subscribed(session: RedisSession): Subscriptions {
   const told = (text: string): Uint8Array => Buffer.from(text, 'latin1');
   const subscriptions = new Subscriptions((channel, payload, pattern) => {
     const found = pattern === undefined ? ['message'] : ['pmessage', told(pattern)];
-    session.tell(new Push([...found, told(channel), told(payload)]));
+    session.push(new Push([...found, told(channel), told(payload)]));
   });
   session.subscribe(subscriptions);
   return subscriptions;
@@ -101,7 +101,7 @@ export async function track({ words, session, endpoint }: CommandCall): Promise<
       'ERR RESP2 tracking needs a second connection: use CLIENT TRACKING ON REDIRECT id, or switch with HELLO 3.',
     );
   session.track(new Tracking(other === undefined ? pushedTo(session) : publishedTo(other), session, prefixes));
-  await session.hearing;
+  await session.feedReady;
   return OK;
 }
 
@@ -124,13 +124,13 @@ function trackingIn(words: CommandArgs): { readonly redirect?: number; readonly 
 }
 
 function pushedTo(session: RedisSession): Invalidate {
-  return (keys) => session.tell(new Push(['invalidate', keys]));
+  return (keys) => session.push(new Push(['invalidate', keys]));
 }
 
 /** Sends invalidations to the REDIRECT connection, if it has subscribed to the invalidation channel. */
 function publishedTo(session: RedisSession): Invalidate {
   return (keys) => {
-    if (session.subscriptions?.channels.has(INVALIDATE) === true) session.tell(new Push(['message', INVALIDATE, keys]));
+    if (session.subscriptions?.channels.has(INVALIDATE) === true) session.push(new Push(['message', INVALIDATE, keys]));
   };
 }
 

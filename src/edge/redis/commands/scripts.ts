@@ -21,7 +21,7 @@ export const SCRIPTS: readonly Command[] = [
   { name: 'EVALSHA', arity: -3, isWrite: true, summary: 'Runs a cached Lua script.', ...EVALUATE },
   { name: 'EVAL_RO', arity: -3, summary: 'Runs a read-only Lua script.', ...EVALUATE },
   { name: 'EVALSHA_RO', arity: -3, summary: 'Runs a cached read-only Lua script.', ...EVALUATE },
-  { name: 'SCRIPT', arity: -2, isAlone: true, summary: 'Manages the script cache of this endpoint.', run: manage },
+  { name: 'SCRIPT', arity: -2, isBarrier: true, summary: 'Manages the script cache of this endpoint.', run: manage },
 ];
 
 async function evaluate(call: CommandCall): Promise<RespReply> {

@@ -11,7 +11,7 @@ import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { Edit, ExpiringValue, KnownValue } from '../store/read-modify-write.js';
 import type { KeyRead } from '../store/key-queues.js';
 import { change, readCommand, writeCommand, type Command, type CommandCall } from './command.js';
-import { forEach, REPLY_BYTES_MAX, tooMuch } from './multi-key.js';
+import { forEach, REPLY_BYTES_MAX, replyTooLarge } from './multi-key.js';
 
 const NO_VALUE = Buffer.alloc(0);
 const ABSENT: KnownValue = { held: null, version: 'absent' };
@@ -181,7 +181,7 @@ function replyConverter(): (value: unknown) => Uint8Array {
     try {
       const bytes = bytesOfValue(value);
       total += bytes.length;
-      if (total > REPLY_BYTES_MAX) throw tooMuch();
+      if (total > REPLY_BYTES_MAX) throw replyTooLarge();
       return bytes;
     } catch (error) {
       throw (failure = error as Error);
@@ -203,8 +203,8 @@ async function mget(call: CommandCall): Promise<RespReply> {
 async function mset(call: CommandCall): Promise<RespReply> {
   const { words, session } = call;
   if (words.count % 2 === 0) throw UNPAIRED;
-  const places = Array.from({ length: (words.count - 1) / 2 }, (_, index) => 1 + index * 2);
-  await forEach(call, places, (at) =>
+  const indexes = Array.from({ length: (words.count - 1) / 2 }, (_, index) => 1 + index * 2);
+  await forEach(call, indexes, (at) =>
     session.turns.put(session.storedKey(words, at), { value: words.bytes(at + 1), ttlMs: undefined }, session.level),
   );
   return OK;
@@ -226,7 +226,7 @@ function getrange(words: CommandArgs): Edit {
   const [from, to] = [parseInteger(words.text(2)), parseInteger(words.text(3))];
   return (held) => {
     const bytes = bytesOrNull(held) ?? NO_VALUE;
-    const at = (place: bigint): number => (place < 0 ? Math.max(0, bytes.length + Number(place)) : Number(place));
+    const at = (index: bigint): number => (index < 0 ? Math.max(0, bytes.length + Number(index)) : Number(index));
     return { reply: from < 0 && from > to ? NO_VALUE : bytes.subarray(at(from), at(to) + 1), next: held };
   };
 }

@@ -5,22 +5,22 @@ import { recordReceipt, type CommandCall, type Command } from './command.js';
 import { execAtomically, execInOrder } from './exec.js';
 
 export const TRANSACTIONS: readonly Command[] = [
-  { name: 'MULTI', arity: 1, amidMulti: 'atOnce', summary: 'Queues commands until EXEC.', run: multi },
+  { name: 'MULTI', arity: 1, duringMulti: 'atOnce', summary: 'Queues commands until EXEC.', run: multi },
   {
     name: 'EXEC',
     arity: 1,
-    amidMulti: 'atOnce',
-    isAlone: true,
+    duringMulti: 'atOnce',
+    isBarrier: true,
     summary: 'Runs the queued commands: atomically if they access one key, otherwise in order.',
     run: exec,
   },
-  { name: 'DISCARD', arity: 1, amidMulti: 'atOnce', summary: 'Discards the queued commands.', run: discard },
+  { name: 'DISCARD', arity: 1, duringMulti: 'atOnce', summary: 'Discards the queued commands.', run: discard },
   {
     name: 'WATCH',
     arity: -2,
     keys: [1, -1, 1],
-    amidMulti: 'refused',
-    isAlone: true,
+    duringMulti: 'refused',
+    isBarrier: true,
     summary: 'Makes the next EXEC conditional on one key being unchanged.',
     run: watch,
   },
@@ -71,7 +71,7 @@ function exec(call: CommandCall): Promise<RespReply> {
   const { transaction, watch: watched } = session;
   if (transaction === undefined) throw new ErrorReply('ERR EXEC without MULTI');
   session.transaction = session.watch = undefined;
-  if (transaction.isSpoilt) throw aborted('of previous errors.');
+  if (transaction.isAborted) throw aborted('of previous errors.');
   if (watched === 'refused') throw aborted('WATCH failed. Nothing was done; start again with WATCH on one key.');
   const scope = combinedScope(transaction.scope, watched?.key);
   if (scope === SEVERAL_KEYS) {

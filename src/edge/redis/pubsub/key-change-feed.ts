@@ -12,7 +12,7 @@ export class KeyChangeFeed {
   readonly #listeners = new Set<KeyListener>();
   #following: Following | undefined;
 
-  constructor(private readonly store: Pick<Client, 'followKeys'>) {}
+  constructor(private readonly store: Pick<Client, 'subscribeToKeys'>) {}
 
   /**
    * Resolves once the subscription to key changes is active on the nodes. From then on, a listener's `missed` callback
@@ -41,7 +41,7 @@ export class KeyChangeFeed {
       fail = reject;
     });
     begun.catch(() => undefined);
-    const stop = this.store.followKeys({
+    const stop = this.store.subscribeToKeys({
       changed: (changes) => {
         for (const one of this.#listeners) one.changed(changes);
       },

@@ -23,7 +23,7 @@ export class Subscriptions implements Pick<KeyListener, 'changed'> {
   readonly patterns = new Set<string>();
   readonly #recent = new Map<string, Ballot>();
 
-  constructor(private readonly tell: Message) {}
+  constructor(private readonly notify: Message) {}
 
   /** Whether Fulcrum can publish on this channel. */
   static isChannel(name: string): boolean {
@@ -45,8 +45,8 @@ export class Subscriptions implements Pick<KeyListener, 'changed'> {
   }
 
   #publish(channel: string, payload: string): void {
-    if (this.channels.has(channel)) this.tell(channel, payload, undefined);
-    for (const pattern of this.patterns) if (matchesGlob(pattern, channel)) this.tell(channel, payload, pattern);
+    if (this.channels.has(channel)) this.notify(channel, payload, undefined);
+    for (const pattern of this.patterns) if (matchesGlob(pattern, channel)) this.notify(channel, payload, pattern);
   }
 
   #isNewChange({ key, accepted }: KeyChange): boolean {

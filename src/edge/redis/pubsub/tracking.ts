@@ -19,7 +19,7 @@ export class Tracking implements KeyListener {
   readonly #readDatabases = new Set<number>();
 
   constructor(
-    private readonly tell: Invalidate,
+    private readonly notify: Invalidate,
     private readonly connection: { readonly database: number },
     /** Prefixes for BCAST mode, as Latin-1. If omitted, the keys that the connection reads are tracked. */
     private readonly prefixes?: readonly string[],
@@ -34,13 +34,13 @@ export class Tracking implements KeyListener {
 
   changed(changes: readonly KeyChange[]): void {
     const told = changes.flatMap(({ key }) => (this.#isCached(key) ? [bytesOfKey(splitStoredKey(key).key)] : []));
-    if (told.length > 0) this.tell(told);
+    if (told.length > 0) this.notify(told);
   }
 
   missed(): void {
     if (this.prefixes === undefined && this.#read.size === 0) return;
     this.#read.clear();
-    this.tell(null);
+    this.notify(null);
   }
 
   #isCached(stored: string): boolean {

@@ -4,21 +4,21 @@ export class CommandArgs {
   /** Start and end offsets of the arguments, as consecutive pairs. */
   readonly #offsets: readonly number[];
 
-  constructor(bytes: Buffer, places: readonly number[]) {
+  constructor(bytes: Buffer, offsets: readonly number[]) {
     this.#bytes = bytes;
-    this.#offsets = places;
+    this.#offsets = offsets;
   }
 
   /** Builds a command from separate arguments, for inline commands and tests. */
   static of(words: readonly (string | Uint8Array)[]): CommandArgs {
     const parts = words.map((word) => Buffer.from(word));
-    const places: number[] = [];
+    const offsets: number[] = [];
     let at = 0;
     for (const { length } of parts) {
-      places.push(at, at + length);
+      offsets.push(at, at + length);
       at += length;
     }
-    return new CommandArgs(Buffer.concat(parts), places);
+    return new CommandArgs(Buffer.concat(parts), offsets);
   }
 
   get count(): number {

@@ -72,9 +72,7 @@ export class ScriptCache {
 
   /** Evicts the least recently used script of the user with the highest usage. */
   #evict(usage: (own: UserScripts) => number): void {
-    const [user, { scripts }] = [...this.#users].reduce((most, next) =>
-      usage(next[1]) > usage(most[1]) ? next : most,
-    );
+    const [user, { scripts }] = [...this.#users].reduce((max, next) => (usage(next[1]) > usage(max[1]) ? next : max));
     this.delete(user, scripts.keys().next().value!);
   }
 }

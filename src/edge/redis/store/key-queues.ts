@@ -24,15 +24,15 @@ import {
 /** The part of the SDK client that the Redis endpoint uses. */
 export type KeyStore = Pick<
   Client,
-  | 'own'
-  | 'atHand'
+  | 'localNodeId'
+  | 'readLocal'
   | 'get'
   | 'put'
   | 'delete'
   | 'compareAndSet'
   | 'resolve'
   | 'listKeys'
-  | 'followKeys'
+  | 'subscribeToKeys'
   | 'cluster'
   | 'onEvent'
   | 'nearCache'
@@ -88,8 +88,8 @@ export class KeyQueues {
   /** Read batches started in this event loop iteration. They are sent when it ends. */
   #unsent: KeyBatch[] = [];
 
-  constructor(private readonly parts: QueueDeps) {
-    this.#remoteWrites = new RecentKeys(parts.clock);
+  constructor(private readonly deps: QueueDeps) {
+    this.#remoteWrites = new RecentKeys(deps.clock);
   }
 
   read(key: string, level: RequestedLevel): Promise<GetResult> {
@@ -98,7 +98,7 @@ export class KeyQueues {
     const turn = new KeyBatch('read', level);
     return this.#enqueue(key, turn, before, () => {
       this.#closeWhenSent(turn);
-      return retryTransient(this.parts.clock, () => this.#read(key, level));
+      return retryTransient(this.deps.clock, () => this.#read(key, level));
     });
   }
 
@@ -108,8 +108,8 @@ export class KeyQueues {
    */
   held(key: string, level: RequestedLevel): KeyRead | undefined {
     if (this.#last.has(key) || this.#remoteWrites.has(key)) return undefined;
-    const { store } = this.parts;
-    return (level === undefined ? store.nearCache?.fresh(key) : undefined) ?? store.atHand(key, level);
+    const { store } = this.deps;
+    return (level === undefined ? store.nearCache?.fresh(key) : undefined) ?? store.readLocal(key, level);
   }
 
   put(key: string, put: Put, level: RequestedLevel): Promise<Written> {
@@ -134,7 +134,7 @@ export class KeyQueues {
     const turn = new KeyBatch('delete', level);
     turn.isOpen = false;
     return this.#enqueue(key, turn, this.#last.get(key), () =>
-      retryTransient(this.parts.clock, () => this.#delete(key, level)),
+      retryTransient(this.deps.clock, () => this.#delete(key, level)),
     );
   }
 
@@ -156,7 +156,7 @@ export class KeyQueues {
       void this.#enqueue(key, turn, before, async (): Promise<KnownValue | undefined> => {
         turn.isOpen = false;
         const left = before?.kind === 'change' ? ((await before.done) as KnownValue | undefined) : undefined;
-        return applyChanges(this.parts, { key, level, waiting: turn.waiting, known: left ?? guess });
+        return applyChanges(this.deps, { key, level, waiting: turn.waiting, known: left ?? guess });
       });
     });
   }
@@ -169,7 +169,7 @@ export class KeyQueues {
     return new Promise((resolve, reject) => {
       const waiting = [{ change, resolve, reject }];
       void this.#enqueue(key, turn, this.#last.get(key), () =>
-        applyChanges(this.parts, { key, level, waiting, known: undefined, required }),
+        applyChanges(this.deps, { key, level, waiting, known: undefined, required }),
       );
     });
   }
@@ -192,10 +192,10 @@ export class KeyQueues {
    * quorum instead of the possibly stale local copy.
    */
   #trackRemoteWrite(key: string, written: Partial<Written> | undefined): void {
-    const { own } = this.parts.store;
-    if (own === undefined) return;
+    const { localNodeId } = this.deps.store;
+    if (localNodeId === undefined) return;
     const { coordinator, replicas } = written?.receipt ?? {};
-    if (coordinator === own || replicas?.includes(own) === true) this.#remoteWrites.delete(key);
+    if (coordinator === localNodeId || replicas?.includes(localNodeId) === true) this.#remoteWrites.delete(key);
     else this.#remoteWrites.add(key);
   }
 
@@ -204,7 +204,7 @@ export class KeyQueues {
   }
 
   #read(key: string, asked: RequestedLevel): Promise<GetResult> {
-    const { store } = this.parts;
+    const { store } = this.deps;
     const level = this.#levelToRead(key, asked);
     // Use the client-side cache only if the read specifies no consistency level.
     if (level === undefined && store.nearCache !== undefined) return store.nearCache.get(key);
@@ -212,21 +212,21 @@ export class KeyQueues {
   }
 
   #put(key: string, { value, ttlMs }: Put, level: RequestedLevel): Promise<Written> {
-    const { store, clock } = this.parts;
+    const { store, clock } = this.deps;
     return retryTransient(clock, () => store.put(key, value, ttlMs === undefined ? { level } : { level, ttlMs }));
   }
 
   /** Retries a put only if it was definitely not applied. A duplicate could overwrite a later write. */
   async #putAgain(key: string, put: Put, level: RequestedLevel, error: unknown): Promise<Written> {
-    const found = await resolveUnknownOutcome(this.parts, key, error);
+    const found = await resolveUnknownOutcome(this.deps, key, error);
     return found?.receipt === undefined ? this.#put(key, put, level) : { receipt: found.receipt };
   }
 
   async #delete(key: string, level: RequestedLevel): Promise<MutateResult> {
-    const { store } = this.parts;
+    const { store } = this.deps;
     const { policy } = store.cluster;
-    const isLooking = isConsensus(policy, level ?? defaultLevel(policy));
-    const found = isLooking ? undefined : (await store.get(key, { level: this.#levelToRead(key, level) })).found;
+    const usesConsensus = isConsensus(policy, level ?? defaultLevel(policy));
+    const found = usesConsensus ? undefined : (await store.get(key, { level: this.#levelToRead(key, level) })).found;
     const result = await store.delete(key, { level });
     return found === undefined || result.existed !== undefined ? result : { ...result, existed: found };
   }
@@ -237,7 +237,7 @@ export class KeyQueues {
    */
   #closeWhenSent(turn: KeyBatch): void {
     if (this.#unsent.push(turn) > 1) return;
-    this.parts.clock.defer(() => {
+    this.deps.clock.defer(() => {
       for (const one of this.#unsent) one.isOpen = false;
       this.#unsent = [];
     });

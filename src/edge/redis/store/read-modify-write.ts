@@ -76,9 +76,9 @@ export class VersionChanged extends Error {}
 const RETRY_CODES: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD'];
 
 /** Applies the edits and settles their promises. Resolves to the resulting value, or undefined on failure. */
-export async function applyChanges(parts: EditDeps, plan: ChangePlan): Promise<KnownValue | undefined> {
+export async function applyChanges(deps: EditDeps, plan: ChangePlan): Promise<KnownValue | undefined> {
   try {
-    return await new ReadModifyWrite(parts, plan).run();
+    return await new ReadModifyWrite(deps, plan).run();
   } catch (error) {
     for (const { reject } of plan.waiting) reject(error);
     return undefined;
@@ -89,10 +89,10 @@ class ReadModifyWrite {
   readonly #deadlineMs: number;
 
   constructor(
-    private readonly parts: EditDeps,
+    private readonly deps: EditDeps,
     private readonly plan: ChangePlan,
   ) {
-    this.#deadlineMs = parts.clock.monotonicMs() + TOTAL_TIMEOUT_MS;
+    this.#deadlineMs = deps.clock.monotonicMs() + TOTAL_TIMEOUT_MS;
   }
 
   async run(): Promise<KnownValue | undefined> {
@@ -102,10 +102,10 @@ class ReadModifyWrite {
       const { found, value, expiresAtMs, version, receipt } = await this.#read();
       if (this.plan.required !== undefined && version !== this.plan.required.version) throw new VersionChanged();
       const held = found ? { value, expiresAtMs } : null;
-      const standing = { held, version: found && version !== undefined ? version : 'absent' };
-      const done = await this.#try(standing, receipt);
+      const current = { held, version: found && version !== undefined ? version : 'absent' };
+      const done = await this.#try(current, receipt);
       if (done !== undefined) return done;
-      await backOff(this.parts, attempt);
+      await backOff(this.deps, attempt);
     }
   }
 
@@ -114,12 +114,12 @@ class ReadModifyWrite {
    * caller must read the key and retry: either the write was not applied, or no write was needed and the assumed value
    * is still unverified.
    */
-  async #try(standing: KnownValue, read?: Receipt): Promise<KnownValue | undefined> {
+  async #try(current: KnownValue, read?: Receipt): Promise<KnownValue | undefined> {
     const nowMs = this.#nowMs();
-    const { answers, held } = await applied(this.plan.waiting, standing.held, nowMs);
-    const isUnchanged = held === standing.held;
+    const { answers, held } = await applied(this.plan.waiting, current.held, nowMs);
+    const isUnchanged = held === current.held;
     if (isUnchanged && read === undefined) return undefined;
-    const written = isUnchanged ? { version: standing.version, receipt: read } : await this.#write(standing, held);
+    const written = isUnchanged ? { version: current.version, receipt: read } : await this.#write(current, held);
     if (written === undefined) return undefined;
     this.plan.waiting.forEach(({ resolve, reject }, index) => {
       const answer = answers[index]!;
@@ -131,7 +131,7 @@ class ReadModifyWrite {
   }
 
   #read(): ReturnType<Client['get']> {
-    const { store, clock } = this.parts;
+    const { store, clock } = this.deps;
     const { key, level } = this.plan;
     return retryTransient(clock, () => store.get(key, { level, timeoutMs: this.#leftMs() }));
   }
@@ -141,7 +141,7 @@ class ReadModifyWrite {
     { held: before, version: expect }: KnownValue,
     next: ExpiringValue | null,
   ): Promise<FoundWrite | undefined> {
-    const { store, clock } = this.parts;
+    const { store, clock } = this.deps;
     const { key, level } = this.plan;
     try {
       return await retryTransient(clock, () => {
@@ -154,19 +154,19 @@ class ReadModifyWrite {
       });
     } catch (error) {
       if (error instanceof FulcrumError && RETRY_CODES.includes(error.code)) return undefined;
-      return resolveUnknownOutcome(this.parts, key, error);
+      return resolveUnknownOutcome(this.deps, key, error);
     }
   }
 
   #leftMs(): number {
-    const leftMs = this.#deadlineMs - this.parts.clock.monotonicMs();
+    const leftMs = this.#deadlineMs - this.deps.clock.monotonicMs();
     if (leftMs > 0) return leftMs;
     const message = `the update of ${JSON.stringify(this.plan.key)} timed out. Nothing was written; try it again`;
     throw retryableRefusal('TIMEOUT', message);
   }
 
   #nowMs(): number {
-    return Math.floor(this.parts.clock.physicalMicros() / 1_000);
+    return Math.floor(this.deps.clock.physicalMicros() / 1_000);
   }
 }
 

@@ -31,13 +31,13 @@ const RESOLVE_TIMEOUT_MS = 2 * TOTAL_TIMEOUT_MS;
  * never will. Rethrows `error` if it has another code or no answer is found in time.
  */
 export async function resolveUnknownOutcome(
-  parts: ResolveDeps,
+  deps: ResolveDeps,
   key: string,
   error: unknown,
 ): Promise<FoundWrite | undefined> {
   if (!(error instanceof FulcrumError) || error.code !== 'OUTCOME_UNKNOWN' || error.operation === undefined)
     throw error;
-  const { clock, store } = parts;
+  const { clock, store } = deps;
   const untilMs = clock.monotonicMs() + RESOLVE_TIMEOUT_MS;
   for (let attempt = 0; clock.monotonicMs() < untilMs; attempt += 1) {
     // Ignore lookup errors and ask again, because the only replica that stored the write may be temporarily
@@ -45,7 +45,7 @@ export async function resolveUnknownOutcome(
     const found = await store.resolve(key, error.operation).catch(() => undefined);
     if (found?.outcome === 'applied') return found;
     if (found?.outcome === 'notApplied') return undefined;
-    await backOff(parts, attempt);
+    await backOff(deps, attempt);
   }
   throw error;
 }

@@ -77,12 +77,12 @@ test("Status reports the node's identity, policy, peers and repair progress", as
 test('ChangePolicy streams progress until the change ends', async (t) => {
   const wire = await startWire();
   const common = { policy: 'PC/EC', policyEpoch: 3, waitingFor: ['n3'], settledShare: 0.5, keys: 7 } as const;
-  wire.admin.story = [
+  wire.admin.policySteps = [
     { ...common, phase: 'settling', reason: '' },
     { ...common, phase: 'refused', reason: 'because' },
   ];
   const told = await new AdminCaller(wire).stream('ChangePolicy', { policy: 'PC/EC' });
-  t.deepEqual(told, [...wire.admin.story]);
+  t.deepEqual(told, [...wire.admin.policySteps]);
   await wire.server.stop();
 });
 

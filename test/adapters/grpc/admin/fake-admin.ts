@@ -21,7 +21,7 @@ const REFUSED: Partial<Record<string, RefusedChange>> = {
 /** An AdminService with scripted responses. */
 export class FakeAdmin implements AdminService {
   /** The steps that `changePolicy` reports. */
-  story: readonly PolicyStep[] = [];
+  policySteps: readonly PolicyStep[] = [];
   ledger: readonly Conflict[] = [];
   readonly asked: MemberChange[] = [];
 
@@ -30,7 +30,7 @@ export class FakeAdmin implements AdminService {
   }
 
   changePolicy(_policy: Policy, report: (step: PolicyStep) => void): void {
-    for (const step of this.story) report(step);
+    for (const step of this.policySteps) report(step);
   }
 
   conflicts(after: string, limit: number, done: ConflictsDone): void {
@@ -60,7 +60,7 @@ export class FakeAdmin implements AdminService {
 
 const STATE: NodeState = {
   ready: true,
-  standing: { phase: 'voting', reason: '', learnt: 1 },
+  memberStatus: { phase: 'voting', reason: '', learnt: 1 },
   members: {
     epoch: 1,
     layout: { nodes: ['n1', 'n2', 'n3'], replicas: 3, addresses: {}, goal: null, move: null },
@@ -68,7 +68,7 @@ const STATE: NodeState = {
     moved: 1,
   },
   inFlightRequests: 0,
-  stand: { policy: 'PC/EC', epoch: 4, settled: false, settlingProgress: 0.25 },
+  policyState: { policy: 'PC/EC', epoch: 4, settled: false, settlingProgress: 0.25 },
   peers: [
     {
       id: 'n2',
