@@ -34,7 +34,7 @@ onLinux('an overlong step is reported, and the run continues', async (t) => {
   t.regex(rows[0]!.name, /did not finish within 0.01 s/);
 });
 
-test('a figure passes only if it was measured and meets its target', (t) => {
+test('a capacity benchmark result passes only if it was measured and meets its target', (t) => {
   const verdicts = (target: object): string[] => [2, 4, NaN].map((value) => verdictOf({ name: '', value, ...target }));
   t.deepEqual(verdicts({ atMost: 3 }), ['pass', 'miss', 'failed']);
   t.deepEqual(verdicts({ atLeast: 3 }), ['miss', 'pass', 'failed']);

@@ -6,7 +6,7 @@ test('a policy is accepted in the usual spellings', (t) => {
   t.throws(() => parsePolicy('pc-ex'), { message: /one of PC\/EC/ });
 });
 
-test('AP and CP are answered with their two policies', (t) => {
+test('the policy names AP and CP are rejected with the two matching PACELC policies', (t) => {
   t.throws(() => parsePolicy('AP'), { message: /PA\/EC .* PA\/EL/ });
   t.throws(() => parsePolicy('cp'), { message: /PC\/EC .* PC\/EL/ });
 });

@@ -63,7 +63,7 @@ for (const [name, read] of Object.entries(READERS)) {
 }
 
 test.serial(
-  'keys beyond a limit, offset, cursor or bound are not omissions, and a deleted key is one once',
+  'keys beyond a scan limit, offset, cursor or bound are not recorded as omitted, and a deleted key is recorded once',
   async (t) => {
     const db = recordHistory(client);
     const prefix = 'valid/';

@@ -77,7 +77,7 @@ test('restarting a cluster keeps every field of its file, in order', (t) => {
   t.throws(() => refuseOwnProxies(plan), { message: /Node b has "advertise" or "dial".*--direct/ });
 });
 
-test('the proxies of an earlier run with faults are not kept', (t) => {
+test('fault-injection proxies from an earlier run are removed from the topology', (t) => {
   const plain = localTopology({ name: 'kept', nodes: 1 });
   const nodes = plain.nodes.map((node) => ({ ...node, advertise: '127.0.0.1:9', dial: {} }));
   t.deepEqual(plannedTopology('other', { ...plain, nodes, chaos: true }, {}, noPorts), plain);

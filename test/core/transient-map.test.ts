@@ -1,7 +1,7 @@
 import test from 'ava';
 import { TransientMap } from '../../src/core/transient-map.js';
 
-test('a transient map keeps its entries and their order however many others come and go', (t) => {
+test('a transient map keeps its entries and their order while many others are added and deleted', (t) => {
   const map = new TransientMap<string, number>();
   const model = new Map<string, number>();
   for (let i = 0; i < 10_000; i += 1) {

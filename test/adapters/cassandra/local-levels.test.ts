@@ -28,7 +28,7 @@ test('with local levels, only a last-writer-wins call at ALL claims more than ev
   t.deepEqual(await claims(caller.put('b', 'v', 'absent', 'ALL')), ['eventual', 'linearizable', 3]);
 });
 
-test('a key last written by a transaction of another scope is not reported as linearizable', async (t) => {
+test('a key last written by a transaction with another serial consistency scope is not reported as linearizable', async (t) => {
   const caller = inEurope('PC/EC');
   const { servers } = caller;
   await caller.put('k', 'from eu');

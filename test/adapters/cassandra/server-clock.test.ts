@@ -34,7 +34,7 @@ for (const aheadMs of [0, 60_000, -60_000]) {
   });
 }
 
-test('a client that only writes follows a step of the server clock in either direction', async (t) => {
+test('a write-only client adjusts to forward and backward jumps of the server clock', async (t) => {
   const { clock, server, cql, time, errorMs } = setUp(0);
   for (const aheadMs of [5_000, -5_000]) {
     server.aheadMs = aheadMs;

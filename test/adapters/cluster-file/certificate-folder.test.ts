@@ -42,7 +42,7 @@ test('new certificates pass strict verification, whatever characters their names
 });
 
 for (const name of ['plain', 'underscore']) {
-  test(`a CA of fd80d53 issues and renews certificates, and old and new files work together (${name})`, async (t) => {
+  test(`a CA created by release 0.1.0 issues and renews certificates, and old and new files work together (${name})`, async (t) => {
     const recorded = fixture(`authority-fd80d53/${name}`);
     const folder = await newFolder(t);
     await cp(recorded, folder.path, { recursive: true });

@@ -77,7 +77,7 @@ for (const [change, text] of [
   });
 }
 
-test.serial('a stall of the process during one pass does not postpone the next pass for minutes', async (t) => {
+test.serial('a process stall during one compaction pass does not postpone the next pass for minutes', async (t) => {
   const { store, reclaimed } = await openCompacting(await filledFolder(t));
   // The compactor's timer fires first, so its first pass is running when the process stalls.
   await new Promise((resolve) => setTimeout(resolve, 1));

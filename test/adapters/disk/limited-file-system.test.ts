@@ -39,7 +39,7 @@ async function newOptions(t: ExecutionContext) {
   return { folder: join(root, 'n1'), cluster: 'c', node: 'n1' };
 }
 
-test('without birth times, a folder stays the original across stamps and restarts', async (t) => {
+test('without file birth times, a data folder is not mistaken for a copy after identity file rewrites and restarts', async (t) => {
   const options = await newOptions(t);
   for (let start = 0; start < 3; start += 1) {
     const opened = await openDataFolder(options);

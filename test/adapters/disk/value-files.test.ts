@@ -109,7 +109,7 @@ async function components(folder: string, step: () => unknown = () => undefined)
   return { database, values, collector, close: () => Promise.all([database.close(), values.close()]) };
 }
 
-test('a store with value files answers like one without, through collections and restarts', async (t) => {
+test('a store returns the same results with and without value files, across garbage collections and restarts', async (t) => {
   const [random, folder, { seen, compaction }] = [new SeededRandom(1), newFolder(), compacting()];
   const reference = await openLevelStore({ folder: newFolder() });
   const recordOf = (seed: string) => {
@@ -202,7 +202,7 @@ for (const action of ['collection', 'conversion']) {
   });
 }
 
-test('a collection does not restore a record that was replaced after it was found live', async (t) => {
+test('value file garbage collection does not restore a record that was replaced after it was found live', async (t) => {
   const folder = await filled();
   let steps = 0;
   const { database, collector, close } = await components(folder, async () => {
@@ -230,7 +230,7 @@ test('a store with a changed, shortened or missing value file does not open', as
   t.is((await textsIn(folder))[0], noise(KEYS[0]!));
 });
 
-test('damage while the store is open fails the read, and a collection keeps the file', async (t) => {
+test('corruption while the store is open fails the read, and garbage collection keeps the value file', async (t) => {
   const folder = await filled();
   const file = filesIn(folder)[0]!;
   const content = readFileSync(file);
@@ -265,7 +265,7 @@ test('a file that cannot be collected is reported once, and later files are stil
   t.is(seen.failures.length, 1);
 });
 
-test('the number of writes of a collection follows the live data, not the garbage', async (t) => {
+test('the number of writes in a garbage collection depends on the live data, not on the garbage', async (t) => {
   const folder = newFolder();
   const keys = Array.from({ length: 9_000 }, (_, index) => `key/${index}`);
   const isKept = (key: string) => key.endsWith('500');

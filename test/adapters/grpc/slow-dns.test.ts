@@ -28,7 +28,7 @@ async function serverAt(t: ExecutionContext, host: string, options = {}): Promis
 // The tests run concurrently and share one slow name, whose first look-up they all wait for.
 fakeDns.names.set('slow.test', SLOW);
 
-test('a link forms, and the delay is logged', async (t) => {
+test('peers connect despite a slow DNS lookup, and the delay is logged', async (t) => {
   const [a, b] = [node('a'), node('b')];
   await b.start({ a: NOWHERE });
   await a.start({ b: b.server.address.replace('127.0.0.1', 'slow.test') });
@@ -37,12 +37,12 @@ test('a link forms, and the delay is logged', async (t) => {
   t.regex(a.logged.lines.join('\n'), /No link to b: the DNS look-up of slow.test is taking more than 2000 ms/);
 });
 
-test('the SDK connects', async (t) => {
+test('the SDK connects despite a slow DNS lookup', async (t) => {
   await using db = await connect({ nodes: [await serverAt(t, 'slow.test')], discover: false });
   t.false((await db.get('absent')).found);
 });
 
-test('a watch opens', async (t) => {
+test('a watch opens despite a slow DNS lookup', async (t) => {
   const first = { log: 'n1', position: 7, end: 7, changes: [] };
   const changes: ChangeSource = {
     follow: (follower) => {
@@ -57,13 +57,13 @@ test('a watch opens', async (t) => {
   t.like(await opened, first);
 });
 
-test("the look-up does not count against an admin call's deadline", async (t) => {
+test('a slow DNS lookup does not count against the deadline of an admin call', async (t) => {
   const admin = new AdminClient(await serverAt(t, 'slow.test'), new MsgpackValueCodec());
   t.teardown(() => admin.close());
   await t.notThrowsAsync(admin.status(4_000));
 });
 
-test('the balancer finds its nodes healthy', async (t) => {
+test('the balancer reports its nodes as healthy despite a slow DNS lookup', async (t) => {
   const address = parseAddress(await serverAt(t, 'slow.test'))!;
   const ready = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
   await once(ready, 'listening');
@@ -78,7 +78,7 @@ test('the balancer finds its nodes healthy', async (t) => {
   t.like(balancer.stats().nodes, [{ state: 'up' }, { state: 'up' }]);
 });
 
-test('a name that does not exist is reported as the cause', async (t) => {
+test('an unknown host name is reported as the cause of a connection failure', async (t) => {
   const message = /the DNS look-up of missing.test failed \(ENOTFOUND\)/;
   await t.throwsAsync(connect({ nodes: ['missing.test:1'] }), { message });
   const admin = new AdminClient('missing.test:1', new MsgpackValueCodec());
@@ -90,6 +90,6 @@ test('a name that does not exist is reported as the cause', async (t) => {
   await until(() => a.logged.lines.some((line) => line.startsWith('No link') && message.test(line)), 'it is logged');
 });
 
-test.after('all connections shared one look-up of the slow name', (t) => {
+test.after('all connections share one DNS lookup of a slow host name', (t) => {
   t.is(fakeDns.count('slow.test'), 1);
 });

@@ -108,7 +108,7 @@ test('an admin call outlasts its timeout while its reply arrives, but not on a c
   await t.throwsAsync(call(100), { message: /Deadline exceeded/ });
 });
 
-test('keepalive spares both ends of a slow download, and closes both ends of a cut link', async (t) => {
+test('keepalive leaves a slow download open, and closes both ends of a cut link', async (t) => {
   const { server, proxy } = await slowDownload(t);
   const client = connectHttp2(`http://${proxy.address}`, {
     settings: { initialWindowSize: 2 ** 22 },

@@ -26,7 +26,7 @@ test.serial('an IP address needs no look-up', (t) => {
   t.is(requiredLookup('::1'), undefined);
 });
 
-test.serial('the last address is used during a slow look-up, and the new one after it', async (t) => {
+test.serial('the cached address is used during a slow DNS lookup, and the new one after it', async (t) => {
   fakeDns.names.set('moved.test', { delayMs: 0 });
   await resolveHost('moved.test');
   fakeDns.names.set('moved.test', { delayMs: 400, address: '127.0.0.2' });
@@ -35,11 +35,14 @@ test.serial('the last address is used during a slow look-up, and the new one aft
   t.is(await addressOf('moved.test'), '127.0.0.2');
 });
 
-test.serial('the last address outlives a resolver failure, but not the removal of the name', async (t) => {
-  fakeDns.names.set('flaky.test', { delayMs: 0 });
-  await resolveHost('flaky.test');
-  fakeDns.names.set('flaky.test', { delayMs: 0, failure: 'EAI_AGAIN' });
-  t.is(await afterRefresh('flaky.test'), '127.0.0.1');
-  fakeDns.names.delete('flaky.test');
-  await t.throwsAsync(afterRefresh('flaky.test'), { message: 'the DNS look-up of flaky.test failed (ENOTFOUND)' });
-});
+test.serial(
+  'the cached address is kept if the DNS resolver fails, and dropped if the host name no longer exists',
+  async (t) => {
+    fakeDns.names.set('flaky.test', { delayMs: 0 });
+    await resolveHost('flaky.test');
+    fakeDns.names.set('flaky.test', { delayMs: 0, failure: 'EAI_AGAIN' });
+    t.is(await afterRefresh('flaky.test'), '127.0.0.1');
+    fakeDns.names.delete('flaky.test');
+    await t.throwsAsync(afterRefresh('flaky.test'), { message: 'the DNS look-up of flaky.test failed (ENOTFOUND)' });
+  },
+);

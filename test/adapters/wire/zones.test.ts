@@ -11,7 +11,7 @@ import { linkHello, nodeHello } from './sample-handshakes.js';
 
 const zoned = withInitialPlacement({ nodes: ['n1', 'n2'], replicas: 2, zones: { n1: 'eu', n2: 'us' } });
 
-test('every configuration of the largest adoption survives encoding and fits in a value', (t) => {
+test('every membership configuration during the largest migration to zones round-trips and fits in a value', (t) => {
   const nodes = Array.from({ length: 30 }, (_, index) => String(index).padStart(64, 'n'));
   const zones = Object.fromEntries(nodes.map((node, index) => [node, `z${index % 7}`]));
   let layout = withChange(

@@ -57,7 +57,7 @@ test('expiry is imported, and an expired record is counted but not stored', asyn
   t.deepEqual((await read('key,value,ttlMs\na,1,500\nb,2,\n')).ttls, [500, undefined]);
 });
 
-test('whatever is not imported causes a warning', async (t) => {
+test('any input that is not imported causes a warning', async (t) => {
   const warnings = async (text: string): Promise<string> => (await read(text)).warnings;
   t.is(await warnings(NDJSON), '');
   t.regex(await warnings('{"key":"a","value":1,"ttl":5}'), /"ttl" is not imported.*"ttlMs"/);

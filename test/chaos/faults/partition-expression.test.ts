@@ -86,7 +86,7 @@ for (const [expression, same] of [
   ['isolate eu', 'n1 n4 | n2 n3'],
   ['bridge us', 'n1 n4 | n3'],
 ] as const) {
-  test(`a zone stands for its nodes in "${expression}"`, (t) => {
+  test(`a zone name expands to its nodes in "${expression}"`, (t) => {
     t.is(cuts(expression, zoned), cuts(same, five));
   });
 }

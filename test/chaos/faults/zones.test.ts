@@ -31,7 +31,7 @@ async function delaysFrom(from: string): Promise<Record<string, number>> {
 
 const states = (): string => cluster.nodes.map(({ id }) => cluster.processes.state(id)).join(' ');
 
-test.serial('latency between zones is no fault: it adds to injected delay and survives healing', async (t) => {
+test.serial('latency between zones is not a fault: it adds to injected delay and remains after healing', async (t) => {
   t.deepEqual(await cluster.toxics(), []);
   await cluster.latency('eu', 'us', 100);
   t.true(await takesAtLeast('n1', 'n2', 161));

@@ -264,7 +264,7 @@ test('a write whose operation ID is rejected as TOO_OLD on the first attempt is 
   );
 });
 
-test('a write that other clients overtake repeatedly gets up to 16 new operation IDs', async (t) => {
+test('a write that repeatedly loses races with other clients gets up to 16 new operation IDs', async (t) => {
   const { client, cluster, clock } = await connected();
   const tooOld = errorReply('TOO_OLD', { floor: clock.physicalMicros(), retryable: false });
   cluster.script = (_, request) => (cluster.received.length <= 16 ? tooOld : mutated(request));

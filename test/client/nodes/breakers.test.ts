@@ -237,7 +237,7 @@ test('OVERLOADED replies do not open a breaker', async (t) => {
   t.deepEqual(here.client.breakers[0]!.state, { kind: 'closed', calls: 8, failures: 0 });
 });
 
-test('a node that is back is probed within a second', async (t) => {
+test('a recovered node is probed within a second', async (t) => {
   const here = await strict({ retryBudget: false });
   await breakOpen(here, ['n1']);
   t.is(stateOf(here, 'n1'), 'open');

@@ -58,7 +58,7 @@ for (const [inFlight, max] of [
   });
 }
 
-test('a refusal takes no token', (t) => {
+test('a refused retry consumes no token', (t) => {
   const budget = new RetryBudget();
   extras(budget, 0);
   for (let time = 0; time < 10; time += 1) t.false(budget.tryRetry(0));

@@ -86,7 +86,7 @@ function copied(from: Layout, to: Layout): number {
   );
 }
 
-test('a cluster without zones has the replicas and fallbacks of release fd80d53', (t) => {
+test('a cluster without zones has the same replicas and fallback nodes as in release 0.1.0', (t) => {
   const digests = [1, 3, 5, 9, 30].map((count) => {
     const ring = new Ring(plain(count));
     return hashText(JSON.stringify(KEYS.map((key) => [ring.replicasOf(key), ring.fallbacks(key, () => true, 2)])));
@@ -129,7 +129,7 @@ test('every node is the primary of an equal share of the keys', (t) => {
   }
 });
 
-test('adopting zones changes one replica per step and ends with disjoint replica sets', (t) => {
+test('migrating to zones changes one replica per step and ends with disjoint replica sets', (t) => {
   for (const count of [3, 6, 9, 30]) {
     const layout = finished(t, requested(plain(count), { kind: 'zones', zones: zonesOf(count, 3) }));
     assertPlacement(t, layout);
@@ -178,7 +178,7 @@ test('overlapping random changes end in the requested membership with a valid pl
   }
 });
 
-test('asking for the previous zone cancels the running step', (t) => {
+test('moving a node back to its previous zone cancels the running rebalance step', (t) => {
   const moving = withNextPhase(requested(zoned(9), { kind: 'zones', zones: { n1: 'z1' } }));
   t.deepEqual(requested(moving, { kind: 'zones', zones: { n1: 'z0' } }), zoned(9));
 });
@@ -195,7 +195,7 @@ test('impossible zone changes are refused with the reason', (t) => {
   for (const [layout, change, reason] of refusals) t.regex(withChange(layout, change) as string, reason);
 });
 
-test('signatures tell placements apart that use the same replica sets for different keys', (t) => {
+test('placements that use the same replica sets for different keys have different signatures', (t) => {
   const before = zoned(6);
   const after = { ...before, placement: before.placement!.map((set) => ({ ...set, ends: [set.ends[0]! - 1_000] })) };
   t.not(new Ring(before).signature(groupAfter), new Ring(after).signature(groupAfter));

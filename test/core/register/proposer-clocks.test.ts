@@ -45,7 +45,7 @@ for (const [how, lose] of [
   ['gone', (proposer: Proposer) => proposer.onReply(proposer.attempt, 'n2', UNREACHABLE, 900)],
   ['silent', (proposer: Proposer) => proposer.onAttemptTimeout()],
 ] as const) {
-  test(`with another replica ${how}, the proposer outbids a far-future ballot and cites it (D26)`, (t) => {
+  test(`with another replica ${how}, the proposer exceeds a far-future ballot and sends it as evidence (D26)`, (t) => {
     const proposer = newProposer([putOperation(300, 'w')]);
     proposer.prepare(B);
     proposer.onReply(proposer.attempt, 'n1', promise(NO_BALLOT, null), 900);

@@ -168,7 +168,7 @@ test('the number of leaves per list request adapts to the key density', (t) => {
   t.true(Math.max(...others) <= 8);
 });
 
-test('each shared tree is compared, and one exchange tells which of them differ', (t) => {
+test('each shared Merkle tree is compared, and one exchange identifies those that differ', (t) => {
   const lists = [['n1', 'n2', 'n3'], ['n1', 'n2', 'n4'], ['n1', 'n3', 'n4']]; // oxfmt-ignore
   const [ours, theirs] = [new Side('n1'), new Side('n2')];
   lists.forEach((replicas, index) => {

@@ -21,7 +21,7 @@ function learnt(rows: readonly MergedRow[]): DeletedSpans {
   return spans;
 }
 
-test('only a run of 16 unanimous tombstones becomes a span, for one signature and direction', (t) => {
+test('a deleted range is cached only for 16 consecutive tombstones on all replicas, per placement and scan direction', (t) => {
   const run = KEYS.slice(0, 16).map((key) => merged(key, 'deleted'));
   t.like(learnt(run).at(EVERYTHING, signature), { from: 'a', to: 'k015\0' });
   t.is(learnt(run).at(EVERYTHING, 'other'), undefined);
@@ -74,7 +74,7 @@ class Model {
   }
 }
 
-test('skipping confirmed spans never skips a live key, while keys are created and deleted between reads', (t) => {
+test('skipping confirmed deleted ranges never skips a live key, while keys are created and deleted between reads', (t) => {
   const [model, random] = [new Model(), new Prng(1, 'spans')];
   const live = (keys: string[]): string[] => keys.filter((key) => model.records.get(key) === 'live');
   for (let scan = 0; scan < 600; scan += 1) {

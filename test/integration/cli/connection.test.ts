@@ -110,7 +110,7 @@ test.serial('with both variables set, the SDK uses FULCRUM_URL and warns once', 
   t.is(stderr.match(/FULCRUM_AMBIGUOUS_CLUSTER/g)?.length, 1);
 });
 
-test.serial('copy --to accounts for every key', async (t) => {
+test.serial('copy --to reports an outcome for every key', async (t) => {
   await using source = await startCluster({ nodes: 1 });
   const db = await source.connect();
   for (const key of ['key', 'new']) await db.put(key, 'value');

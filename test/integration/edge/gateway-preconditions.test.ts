@@ -66,15 +66,18 @@ test.serial('PUT and DELETE honour every precondition, and a refused write chang
   }
 });
 
-test.serial('a date from before an overwrite neither permits a write nor validates a copy', async (t) => {
-  await send('PUT', 'dated', {}, 'old');
-  await until(async () => (await read('dated')).headers.has('last-modified'));
-  const date = (await read('dated')).headers.get('last-modified')!;
-  t.is(await status('GET', 'dated', { 'if-modified-since': date }), 304);
-  const writes = Array.from({ length: 8 }, () => status('PUT', 'dated', { 'if-unmodified-since': date }));
-  t.deepEqual((await Promise.all(writes)).sort(), [200, 412, 412, 412, 412, 412, 412, 412]);
-  t.is(await status('GET', 'dated?level=QUORUM', { 'if-modified-since': date }), 200);
-});
+test.serial(
+  'a precondition date from before an overwrite neither permits a write nor validates a cached copy',
+  async (t) => {
+    await send('PUT', 'dated', {}, 'old');
+    await until(async () => (await read('dated')).headers.has('last-modified'));
+    const date = (await read('dated')).headers.get('last-modified')!;
+    t.is(await status('GET', 'dated', { 'if-modified-since': date }), 304);
+    const writes = Array.from({ length: 8 }, () => status('PUT', 'dated', { 'if-unmodified-since': date }));
+    t.deepEqual((await Promise.all(writes)).sort(), [200, 412, 412, 412, 412, 412, 412, 412]);
+    t.is(await status('GET', 'dated?level=QUORUM', { 'if-modified-since': date }), 200);
+  },
+);
 
 test.serial('concurrent writes with If-Match: * all apply, but only one such delete does', async (t) => {
   await send('PUT', 'raced');
@@ -111,7 +114,7 @@ test.serial('listings, streams and POST targets exist and match no ETag', async 
   t.is(await status('POST', 'list/', { 'if-match': '*', origin: APP }), 201);
 });
 
-test.serial('without a majority, a conditional PUT fails and its error does not speak of a delete', async (t) => {
+test.serial('without a majority, a conditional PUT fails and its error does not mention a delete', async (t) => {
   await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
   const answer = await send('PUT', 'once', { 'if-match': '*' });
   t.true(answer.status >= 500);

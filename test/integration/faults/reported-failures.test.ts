@@ -50,7 +50,7 @@ test('restore refuses a data folder that it cannot inspect', async (t) => {
   await t.throwsAsync(RestoredNode.begin(cluster, cluster.topology.nodes[0]!), { message: /n1 cannot be read/ });
 });
 
-test('a membership change that cannot be observed is not reported as still moving keys', async (t) => {
+test('a membership change that cannot be observed is not reported as still rebalancing', async (t) => {
   const cluster = {
     clock: systemClock,
     isClosed: () => false,

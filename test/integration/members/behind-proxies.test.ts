@@ -7,7 +7,7 @@ import { startGatewayProcess } from '../edge/gateway-process.js';
 import { until } from '../../until.js';
 import { Load } from './load.js';
 
-test('all nodes are exchanged behind the gateway and the balancer, and no call fails', async (t) => {
+test('all nodes are replaced behind the gateway and the balancer, and no call fails', async (t) => {
   t.timeout(600_000);
   await using cluster = await startCluster();
   const { url } = await startGatewayProcess(t, cluster);

@@ -57,29 +57,32 @@ test.serial('a rolling upgrade and downgrade under load fails no call and loses 
   t.deepEqual(found, acknowledged);
 });
 
-test.serial('nodes use value files only after the last upgrade, and a held node converts them back', async (t) => {
-  t.timeout(300_000);
-  startAt(10);
-  await using cluster = await startCluster();
-  const client = await cluster.connect({ timeoutMs: 30_000 });
-  const restart = (id: string, version: number) => {
-    startAt(version);
-    return cluster.restart(id);
-  };
-  const hasFiles = async () =>
-    (await readdir(join(dirname(cluster.file), 'n1', 'store'))).some((name) => name.endsWith('.val'));
-  await restart('n1', NEW);
-  await client.put('during', 'a'.repeat(2_000), { level: 'ALL' });
-  await restart('n1', NEW);
-  t.false(await hasFiles());
+test.serial(
+  'nodes use value files only after the last upgrade, and a node pinned to an older wire version converts them back',
+  async (t) => {
+    t.timeout(300_000);
+    startAt(10);
+    await using cluster = await startCluster();
+    const client = await cluster.connect({ timeoutMs: 30_000 });
+    const restart = (id: string, version: number) => {
+      startAt(version);
+      return cluster.restart(id);
+    };
+    const hasFiles = async () =>
+      (await readdir(join(dirname(cluster.file), 'n1', 'store'))).some((name) => name.endsWith('.val'));
+    await restart('n1', NEW);
+    await client.put('during', 'a'.repeat(2_000), { level: 'ALL' });
+    await restart('n1', NEW);
+    t.false(await hasFiles());
 
-  for (const id of ['n2', 'n3']) await restart(id, NEW);
-  await client.put('after', 'b'.repeat(2_000), { level: 'ALL' });
-  t.true(await waitUntil(hasFiles, 60_000));
-  await restart('n1', 10);
-  t.false(await hasFiles());
-  t.is((await client.get('after', { level: 'ALL' })).value, 'b'.repeat(2_000));
-});
+    for (const id of ['n2', 'n3']) await restart(id, NEW);
+    await client.put('after', 'b'.repeat(2_000), { level: 'ALL' });
+    t.true(await waitUntil(hasFiles, 60_000));
+    await restart('n1', 10);
+    t.false(await hasFiles());
+    t.is((await client.get('after', { level: 'ALL' })).value, 'b'.repeat(2_000));
+  },
+);
 
 test.serial('data folders written at wire version 8 open with their data intact', async (t) => {
   startAt(NEW);

@@ -12,7 +12,7 @@ import { until } from '../../until.js';
 /** Resolves to 127.0.0.1, but `isLoopback` does not know this spelling, so the test opens no port to other machines. */
 const SEEMINGLY_REMOTE = '127.1';
 
-test('every listener counts for exposure, and a Redis endpoint exposes the other nodes too', (t) => {
+test('any non-loopback listener marks a node as exposed, and a Redis endpoint exposes the other nodes too', (t) => {
   const exposed = (first: Partial<NodeTopology>, insecure = false): string[] => {
     const local = { address: '127.0.0.1:1', http: 'localhost:2' };
     const nodes = [

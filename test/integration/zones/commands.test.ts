@@ -126,7 +126,7 @@ test.serial('a backup of a cluster with zones restores into one with other zones
   await assertEntries(t, restored);
 });
 
-test.serial('zones are refused while a node is held at an older wire version', async (t) => {
+test.serial('zones are refused while a node is pinned to an older wire version', async (t) => {
   await using cluster = await startCluster();
   process.env['FULCRUM_WIRE_VERSION'] = '9';
   t.teardown(() => delete process.env['FULCRUM_WIRE_VERSION']);

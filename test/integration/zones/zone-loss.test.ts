@@ -74,31 +74,34 @@ test.serial('a zone that is cut off from the other zones and the clients fails n
   await assertNothingLost(t, client, load);
 });
 
-test.serial('a cluster adopts zones while clients write, scan and watch, and then survives a zone', async (t) => {
-  t.timeout(600_000);
-  await using cluster = await startCluster({ nodes: 9 });
-  const client = await cluster.connect(PATIENT);
-  await putAll(client, ENTRIES);
-  const load = new Load(client);
-  const watched = new Map<string, unknown>();
-  const watching = (async () => {
-    for await (const change of client.watch({ prefix: 'load/' })) {
-      watched.set(change.key, change.value);
-    }
-  })().catch((error: unknown) => load.errors.push(error));
+test.serial(
+  'a cluster migrates to zones while clients write, scan and watch, and then survives a zone outage',
+  async (t) => {
+    t.timeout(600_000);
+    await using cluster = await startCluster({ nodes: 9 });
+    const client = await cluster.connect(PATIENT);
+    await putAll(client, ENTRIES);
+    const load = new Load(client);
+    const watched = new Map<string, unknown>();
+    const watching = (async () => {
+      for await (const change of client.watch({ prefix: 'load/' })) {
+        watched.set(change.key, change.value);
+      }
+    })().catch((error: unknown) => load.errors.push(error));
 
-  const adopting = cluster.changeZones(Object.fromEntries(cluster.nodes.map(({ id }, at) => [id, ZONES[at % 3]!])));
-  for (let isDone = false; !isDone;) {
-    await assertScan(t, client);
-    isDone = await Promise.race([adopting.then(() => true), advance(load).then(() => false)]);
-  }
-  const { nodes } = await (await cluster.admin()).members();
-  t.deepEqual(new Set(nodes.map(({ share }) => share.toFixed(2))), new Set(['0.33']));
-  await killZone(cluster, 'us');
-  await advance(load);
-  const acknowledged = [...(await load.end())];
-  await until(() => load.errors.length > 0 || acknowledged.every(([key, value]) => watched.get(key) === value));
-  await assertNothingLost(t, client, load);
-  await client.close();
-  await watching;
-});
+    const adopting = cluster.changeZones(Object.fromEntries(cluster.nodes.map(({ id }, at) => [id, ZONES[at % 3]!])));
+    for (let isDone = false; !isDone;) {
+      await assertScan(t, client);
+      isDone = await Promise.race([adopting.then(() => true), advance(load).then(() => false)]);
+    }
+    const { nodes } = await (await cluster.admin()).members();
+    t.deepEqual(new Set(nodes.map(({ share }) => share.toFixed(2))), new Set(['0.33']));
+    await killZone(cluster, 'us');
+    await advance(load);
+    const acknowledged = [...(await load.end())];
+    await until(() => load.errors.length > 0 || acknowledged.every(([key, value]) => watched.get(key) === value));
+    await assertNothingLost(t, client, load);
+    await client.close();
+    await watching;
+  },
+);

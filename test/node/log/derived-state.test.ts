@@ -186,7 +186,7 @@ test('a power cut at any step of a rebuild under load leaves a correct summary o
   t.is(outcomes.size, 2);
 });
 
-test('a restart restores the counts and ahead keys, and the grown filter skips absent keys', (t) => {
+test('a restart restores the key counts and the keys with pending promises, and the grown Bloom filter skips absent keys', (t) => {
   const machine = new Machine().run().put(keysOf('k', 4_000)).put(['promised'], promiseOnly).run();
   t.true(machine.put(['k1'], emptyRecord(ballotAt(1))).restart());
   t.is(machine.index.keys.count, 3_999);
@@ -217,7 +217,7 @@ test('a checkpoint saves only the changes, and old deltas are deleted', (t) => {
   t.true(machine.restart());
 });
 
-test('the filter forgets removed keys, and keeps those written during its rebuild', (t) => {
+test('the key Bloom filter drops removed keys, and keeps those written during its rebuild', (t) => {
   const keys = keysOf('old', 10_000);
   const machine = new Machine().run().put(keysOf('z', 1_100));
   machine.putUnsummarized(keys.map((key) => ({ key, record: tombstone }))).run();
@@ -253,7 +253,7 @@ const STALE: Record<string, (machine: Machine) => void> = {
 };
 
 for (const [cause, apply] of Object.entries(STALE))
-  test(`the summary is rebuilt once if ${cause}`, (t) => {
+  test(`the saved record summary is rebuilt once if ${cause}`, (t) => {
     const machine = new Machine().run().put(keysOf('k', 50)).run();
     apply(machine);
     t.false(machine.restart());
@@ -262,7 +262,7 @@ for (const [cause, apply] of Object.entries(STALE))
     t.is(machine.lookups(['absent']), 0);
   });
 
-test('the summary is rebuilt once for another ring layout', (t) => {
+test('the saved record summary is rebuilt once if the ring layout changed', (t) => {
   const ring = new Ring({ nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3 });
   const machine = new Machine().run().put(keysOf('k', 50)).run();
   t.false(machine.restart(ring));

@@ -59,7 +59,7 @@ test('streaming stores the same records as the per-key copy from older peers', (
   t.is(requests(older.cluster, 'stream') + requests(older.cluster, 'recent'), 0);
 });
 
-test('records older than a purged tombstone are copied in bulk, not settled one by one', (t) => {
+test('records older than a purged tombstone are copied in bulk, without a consensus round per key', (t) => {
   const { cluster, keys } = filled(10, { tombstoneGraceMs: 1_000 });
   const deleted = cluster.key(...STAYING);
   cluster.written('n1', deleted, 'gone', 'ALL');
@@ -73,7 +73,7 @@ test('records older than a purged tombstone are copied in bulk, not settled one 
   t.is(requests(cluster, 'record'), 0);
 });
 
-test('a streamed record cannot bypass the floor of a key on which the receiver votes', (t) => {
+test('a streamed record cannot bypass the purged-tombstone ballot for a key on which the receiver votes', (t) => {
   const { cluster } = filled(10, { tombstoneGraceMs: 1_000 });
   const key = cluster.key(...STAYING);
   cluster.written('n1', key, 'gone', 'ALL');
@@ -98,7 +98,7 @@ test('a streamed record cannot bypass the floor of a key on which the receiver v
   );
 });
 
-test('pages fit a link of 125 KB/s', (t) => {
+test('range streaming sizes its pages for a link of 125 KB/s', (t) => {
   const { cluster, keys } = filled(20_000);
   let longestMs = 0;
   cluster.network.delayMs = ({ frame }) => {
@@ -122,7 +122,7 @@ test('a stream resumes after a lost request without sending a record twice', (t)
   t.is(streamed(cluster), keys.filter((key) => cluster.replicasOf(key).includes('n4')).length);
 });
 
-test('a rate limit paces the copy, progress follows it, and writes behind the cursor arrive', (t) => {
+test('range streaming keeps its rate limit, reports progress, and delivers writes to keys that it has already passed', (t) => {
   const { cluster, keys } = filled(5_000, { transferLimits: { bytesPerSecond: 50_000 } });
   const gained = Math.max(
     ...STAYING.map((node) => keys.filter((key) => !cluster.replicasOf(key).includes(node)).length),

@@ -325,7 +325,7 @@ function slowRepair(): { bench: Bench; replies: unknown[] } {
   return { bench, replies };
 }
 
-test('a repair request and its link survive while bytes move', (t) => {
+test('a slow repair request does not time out or lose its link while the transfer makes progress', (t) => {
   const { bench, replies } = slowRepair();
   t.true(bench.links.reachable('n2'));
   t.deepEqual(bench.of('n1').warnings, []);
@@ -333,7 +333,7 @@ test('a repair request and its link survive while bytes move', (t) => {
   t.deepEqual(replies, ['same']);
 });
 
-test('when the bytes stop, the peer is suspected and the request fails after the usual times', (t) => {
+test('when a transfer stalls, the peer is suspected and the request fails after the usual timeouts', (t) => {
   const { bench, replies } = slowRepair();
   bench.timeline.advance(1_000);
   t.false(bench.links.reachable('n2'));

@@ -28,7 +28,7 @@ test('repairing a missed write reads only the last change of each replica, not t
   t.deepEqual(repair(1, 0), { stale: [], longestListing: 2 });
 });
 
-test('an older peer lists the whole leaf', (t) => {
+test('anti-entropy with an older peer lists every key of a differing Merkle leaf', (t) => {
   t.deepEqual(repair(1, 0, 10), { stale: [], longestListing: KEYS.length });
 });
 

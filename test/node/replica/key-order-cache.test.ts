@@ -53,7 +53,7 @@ test('cached keys always equal the keys that have a state, despite writes during
   t.true(hits > 1_000, `only ${hits} look-ups were answered`);
 });
 
-test('a failed read of the store teaches the cache nothing', (t) => {
+test('a failed read of the store adds nothing to the key order cache', (t) => {
   const cache = new KeyOrderCache(Infinity);
   cache.beginFill(EVERYTHING)(undefined);
   t.is(cache.keysOf(EVERYTHING, 1), undefined);

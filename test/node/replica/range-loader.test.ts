@@ -55,7 +55,7 @@ test('the second read of a range warms the record cache, and later ones do not u
   t.deepEqual([valuesOf(third), third.through], [valuesOf(first), KEYS[29]]);
 });
 
-test('a cached record that is not durable yet is not revealed', async (t) => {
+test('a range read does not return a cached record that is not durable yet', async (t) => {
   const { read, whenCached, cache, counts } = await loaded(2 ** 24);
   await read();
   await read();

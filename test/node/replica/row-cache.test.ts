@@ -6,7 +6,7 @@ import { recordOf } from '../../conformance/records.js';
 const KEYS = ['a', 'b', 'c'];
 const rowOf = (key: string, byte = 1) => storedRowOf(key, recordOf({ value: Uint8Array.of(byte) }))!;
 
-test('a durable change removes the row, also from a scan that repeats its order', (t) => {
+test('a durable change evicts the cached row, even if a scan reads the same keys in the same order', (t) => {
   const cache = new RowCache(2 ** 20);
   const values = () => KEYS.map((key) => cache.get(key)?.content!.value![0]);
   for (const key of KEYS) cache.offer(rowOf(key));

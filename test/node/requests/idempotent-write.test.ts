@@ -17,7 +17,7 @@ function abandoned(fields: { shared: boolean; attempts?: string[] }): { cluster:
   return { cluster, key };
 }
 
-test('an operation that left the window is not run again if another attempt may have applied it', (t) => {
+test('an operation evicted from the deduplication window is not run again if another attempt may have applied it', (t) => {
   for (const fields of [{ shared: false }, { shared: false, attempts: ['a'] }, { shared: true, attempts: [] }]) {
     const { cluster, key } = abandoned(fields);
     for (const node of ['n1', 'n2'])
@@ -26,7 +26,7 @@ test('an operation that left the window is not run again if another attempt may 
   }
 });
 
-test('an operation that left the window runs once if all its attempts have withdrawn', (t) => {
+test('an operation evicted from the deduplication window runs once if all its attempts have withdrawn', (t) => {
   const { cluster, key } = abandoned({ shared: false, attempts: [] });
   const answers = ['n1', 'n2', 'n3'].map((node) => cluster.put(node, key, 'v', { name: 'order' }));
   const versions = answers.map((answer) => cluster.mutated(answer).version);
@@ -34,7 +34,7 @@ test('an operation that left the window runs once if all its attempts have withd
   t.deepEqual(versions, [version, version, version]);
 });
 
-test('a waiting duplicate keeps its own deadline and payload check', (t) => {
+test('a queued duplicate of an idempotent write keeps its own deadline and payload check', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.network.passes = ({ frame }) => frame.kind === 'heartbeat';

@@ -42,7 +42,7 @@ test('a write is replayed if the reply of the primary is lost', (t) => {
   t.like(cluster.written('n2', key, 'a').receipt, { coordinator: 'n2', replayed: true });
 });
 
-test('a bridge node serves a level that the primary cannot', (t) => {
+test('a replica that reaches both sides of a partition serves a consistency level that the primary cannot', (t) => {
   const [cluster, key] = ownedKey();
   cluster.network.disconnect('n1', 'n3');
   t.like(cluster.written('n2', key, 'a', 'ALL').receipt, { coordinator: 'n2', degraded: false });
@@ -69,7 +69,7 @@ test('a distant primary receives only the writes to contended keys', (t) => {
   t.is(cluster.written('n2', key, 'd').receipt.coordinator, 'n1');
 });
 
-test('the owner refuses a late write without a round, and then assigns it an id', (t) => {
+test('the key owner rejects an outdated operation ID without a consensus round, and then assigns a new ID', (t) => {
   const [cluster, key] = ownedKey();
   const late = putOperation(cluster.opTime(), 'late');
   for (let count = 0; count < 40; count += 1) cluster.written('n1', key, 'newer');

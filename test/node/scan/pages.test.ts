@@ -61,7 +61,7 @@ class Scanned extends TestCluster {
 }
 
 for (const nodes of [FIVE.slice(0, 3), FIVE]) {
-  test(`${nodes.length} nodes that agree return what a get returns, without reading single keys`, (t) => {
+  test(`a scan of ${nodes.length} nodes with identical replicas matches single gets, without reading keys individually`, (t) => {
     const keys = [...keysOf(30), '\uffff', '😀'];
     const cluster = new Scanned(keys, { nodes });
     for (const level of ['ONE', 'QUORUM', 'ALL'] as const) {
@@ -184,7 +184,7 @@ test('a page is read again if the policy changes while it waits for a single key
   t.like((cluster.reply(answer) as PageReply).items[0], { receipt: { policy: 'PA/EL', guarantee: 'quorum' } });
 });
 
-test('pages beyond the running limit wait, and all are answered', (t) => {
+test('scan pages beyond the concurrency limit are queued, and all are answered', (t) => {
   const cluster = new Scanned(['a']);
   cluster.network.passes = (sent) => sent.to !== 'n2' || !isRangeRead(sent);
   for (let round = 0; round < 2; round += 1) {

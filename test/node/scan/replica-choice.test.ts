@@ -13,7 +13,7 @@ for (const [size, replicas] of [
   [6, 3],
   [5, 5],
 ] as const) {
-  test(`a choice covers every replica set with no needless peer (${size} nodes, ${replicas} replicas)`, (t) => {
+  test(`the peers chosen for a scan cover every replica set, and none is redundant (${size} nodes, ${replicas} replicas)`, (t) => {
     const nodes = NODES.slice(0, size);
     const ring = new Ring({ nodes, replicas });
     const chooser = new ReplicaChooser(ring);

@@ -7,7 +7,7 @@ test('a lock queue is hidden when the SDK merges key lists itself', async (t) =>
   await cluster.settle(checkHiddenQueue(t, await cluster.connect()));
 });
 
-test("a long queue and one that only records an older SDK's expiry are hidden", async (t) => {
+test('scans hide a long lock queue, and one that only records the lock expiry of an older SDK', async (t) => {
   const cluster = new WatchedCluster(2);
   const db = await cluster.connect();
   const waiters = Array.from({ length: 40 }, (_, ticket) => ({ id: String(ticket), ticket, expiresAtMs: 1 }));

@@ -15,7 +15,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     by: 'of [...batches].reverse()) {',
   },
   {
-    name: 'a segment used again before its records are in the store',
+    name: 'a WAL segment reused before its records are in the store',
     file: 'node/log/checkpoints',
     find: 'this.flush(pending.all(),',
     by: 'log.release(checkpoint.position); this.flush(pending.all(),',

@@ -3,13 +3,13 @@ import type { Mutant } from './mutant.js';
 
 export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
-    name: 'collection without floor',
+    name: 'tombstones purged without raising the ballot floor',
     file: 'node/replica/replica',
     find: 'this.#floor = maxBallot(this.#floor, floor); this.#commit.addMetadata(floorEntry(this.#floor));',
     by: '',
   },
   {
-    name: 'floor that forgets promised',
+    name: 'ballot floor that ignores promised ballots',
     file: 'core/repair/tombstone-gc',
     find: 'const top = highest(record);',
     by: 'const top = record.accepted;',
@@ -21,25 +21,25 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
     by: 'return false ?',
   },
   {
-    name: 'F forgotten where only a promise is left',
+    name: 'ballot floor ignored for a key with only a promise',
     file: 'core/register/register',
     find: 'if (!isNone(record.accepted) || isNone(floor)) return record;',
     by: 'if (!isNone(record.accepted) || isNone(floor)) return record; if (compareBallots(record.promised, floor) > 0) return { ...record, maxOpTime: 0 };',
   },
   {
-    name: 'collection without asking all replicas',
+    name: 'tombstones purged without asking all replicas',
     file: 'core/repair/tombstone-gc',
     find: 'replicas.length < count',
     by: 'replicas.length < 2',
   },
   {
-    name: 'seed below the floor',
+    name: 'repair state adopted below the ballot floor',
     file: 'core/register/adopt-state',
     find: 'maxBallot(best.accepted, floor)',
     by: 'best.accepted',
   },
   {
-    name: 'repair that gives up at a promise',
+    name: 'repair abandoned when a promise blocks it',
     file: 'node/repair/key-repair',
     find: "if (reply?.kind !== 'nack' ||",
     by: "if (reply?.kind !== 'never' ||",
@@ -57,7 +57,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
     by: 'const isSame = true;',
   },
   {
-    name: 'an epoch told before it is durable',
+    name: 'an epoch announced before it is durable',
     file: 'node/repair/policy-manager',
     find: 'this.#deps.context.replica.whenWritten(() => { answer(held); });',
     by: 'answer(held);',

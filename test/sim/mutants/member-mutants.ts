@@ -34,13 +34,13 @@ const EPOCH_UNCHECKED: Patch = {
 
 const START_MUTANTS: readonly Mutant[] = [
   {
-    name: '2(d) left out',
+    name: 'startup catch-up (rule 2d) skipped',
     file: 'node/members/member-lifecycle',
     find: 'return this.#learn(false);',
     by: 'return this.#vote();',
   },
   {
-    name: '2(d) left out for a seat that is given up',
+    name: 'startup catch-up (rule 2d) skipped for an outgoing replica',
     file: 'node/members/local-membership',
     find: 'keeps(arc, node);',
     by: 'arc.replicas.includes(node) || arc.learners.includes(node);',
@@ -52,37 +52,37 @@ const START_MUTANTS: readonly Mutant[] = [
     by: 'this.isStopped = false; } start() {',
   },
   {
-    name: 'a policy written by a node that asks',
+    name: 'a policy written before the startup WAL check',
     file: 'node/repair/policy-manager',
     find: 'if (this.#isStarted) this.#write();',
     by: 'this.#write();',
   },
   {
-    name: 'dropping records below F',
+    name: 'catch-up drops records below the ballot floor',
     file: 'core/register/replica-catch-up',
     find: 'const record = atFloor(before, floor);',
     by: "const none = { time: 0, node: '', incarnation: '', sub: 0 }; const record = atFloor(compareBallots(before.accepted, floor) > 0 ? before : { promised: none, accepted: none, state: null, maxOpTime: 0 }, floor);",
   },
   {
-    name: 'only a majority asked, and learnt from',
+    name: 'startup WAL check waits for only a majority',
     file: 'node/members/peer-wal-reports',
     find: 'get isWaiting() {',
     by: 'get isWaiting() { return false;',
   },
   {
-    name: 'old acknowledgements taken after a restart',
+    name: 'acknowledgements from before a restart accepted',
     file: 'node/peers/peer-wal-positions',
     find: 'return this.#present.get(node) === incarnation;',
     by: 'return true;',
   },
   {
-    name: 'a position told before it is durable',
+    name: 'a WAL position reported before it is durable',
     file: 'node/log/wal-store',
     find: 'return this.#deps.log.durable;',
     by: 'return this.#deps.log.durable + (this.#isWriting ? 1 : 0);',
   },
   {
-    name: 'a log that is shorter than others have heard is believed',
+    name: 'a WAL shorter than its reported position is trusted',
     file: 'core/members/wal-position',
     find: 'if (found.position >= heard.position)',
     by: 'if (true)',
@@ -90,7 +90,7 @@ const START_MUTANTS: readonly Mutant[] = [
 ];
 
 const REBALANCE_MUTANTS: readonly Mutant[] = [
-  { name: 'a node leaves with what only it has', ...LEAVES_WITH_ALL },
+  { name: 'a node leaves without handing off its records', ...LEAVES_WITH_ALL },
   {
     name: 'the learner votes early',
     file: 'node/members/rebalancer',
@@ -98,37 +98,41 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
     by: 'get #permille() { return 1000;',
   },
   {
-    name: 'a seat stays given up though another voter is dead',
+    name: 'votes not restored although another voter is dead',
     file: 'node/members/rebalancer',
     find: 'return this.#change(epoch, withVotesRestored);',
     by: 'return;',
   },
   { name: 'the epoch not checked', ...EPOCH_UNCHECKED },
   {
-    name: 'an assignment answered in before it is durable',
+    name: 'a membership configuration used before it is durable',
     file: 'node/members/local-membership',
     find: 'context.replica.whenWritten(use);',
     by: 'use();',
   },
   {
-    name: 'copied from one seat',
+    name: 'a learner copies from only one voter',
     file: 'node/members/member-lifecycle',
     find: 'if (isReplacement && ring.hasMajorities(this.voterId.node, [...this.#learnt]))',
     by: 'if (isReplacement && this.#learnt.size > 0)',
     and: [COPIED_UNSETTLED],
   },
-  { name: 'copied as it is, not as it was settled', ...COPIED_UNSETTLED },
-  { name: 'promises not settled', ...PROMISES_NOT_SETTLED[0]!, and: PROMISES_NOT_SETTLED.slice(1) },
-  { name: 'promises not settled, nor the epoch checked', ...EPOCH_UNCHECKED, and: PROMISES_NOT_SETTLED },
+  { name: 'a local record copied instead of the committed one', ...COPIED_UNSETTLED },
   {
-    name: 'a drop without settling',
+    name: 'pending promises not resolved before a copy',
+    ...PROMISES_NOT_SETTLED[0]!,
+    and: PROMISES_NOT_SETTLED.slice(1),
+  },
+  { name: 'pending promises not resolved, and the epoch not checked', ...EPOCH_UNCHECKED, and: PROMISES_NOT_SETTLED },
+  {
+    name: 'a replica dropped without the final catch-up',
     file: 'node/members/rebalancer',
     find: 'return isSettling && !isReplaced',
     by: 'return false && !isReplaced',
     and: [LEAVES_WITH_ALL],
   },
   {
-    name: 'what only an old copy has is kept below F',
+    name: 'a learner keeps a stale record below the ballot floor',
     file: 'core/register/replica-catch-up',
     find: 'isNone(accepted) ? floor : accepted) > 0;',
     by: 'accepted) > 0;',
@@ -147,7 +151,7 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
     by: 'false',
   },
   {
-    name: 'a streamed range is not settled',
+    name: 'no catch-up after a range is streamed',
     file: 'node/members/learner',
     find: 'if (isComplete) this.#learnOnce(task, done);',
     by: 'if (isComplete && this.hasStreamed) done(true); else if (isComplete) this.#learnOnce(task, done);',
@@ -166,7 +170,7 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
     by: 'false',
   },
   {
-    name: 'maxOpTime not learnt',
+    name: 'maxOpTime not copied to a learner',
     file: 'core/register/replica-catch-up',
     find: 'const latest = Math.max(before.maxOpTime, maxOpTime);',
     by: 'const latest = Math.max(before.maxOpTime, state?.opTimeMax ?? 0);',

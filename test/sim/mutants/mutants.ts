@@ -67,19 +67,19 @@ const WINDOW_MUTANTS: readonly Mutant[] = [
     by: 'if (applied) record(draft, op, { applied, existed, weak }, context);',
   },
   {
-    name: 'window lost on delete',
+    name: 'deduplication window lost on delete',
     file: 'core/register/mutation',
     find: 'draft.window = window;',
     by: "draft.window = op.mutation.kind === 'delete' ? OpWindow.EMPTY : window;",
   },
   {
-    name: 'window lost on expiry',
+    name: 'deduplication window lost on expiry',
     file: 'core/register/mutation',
     find: 'draft.value = null; draft.expiresAt = 0;',
     by: 'draft.value = null; draft.expiresAt = 0; draft.window = OpWindow.EMPTY;',
   },
   {
-    name: 'window lost on identity',
+    name: 'deduplication window lost in an identity round',
     file: 'core/register/proposer',
     find: 'this.#state = state;',
     by: 'this.#state = operations.length === 0 ? state.with({ window: State.absent(0).window }) : state;',
@@ -91,7 +91,7 @@ const WINDOW_MUTANTS: readonly Mutant[] = [
     by: '',
   },
   {
-    name: 'maxOpTime left out when adopting a blind state',
+    name: 'maxOpTime left out when adopting an LWW state',
     file: 'core/register/adopt-state',
     find: 'Math.max(state.windowFloor, maxOpTime)',
     by: 'state.windowFloor',
@@ -103,7 +103,7 @@ const WINDOW_MUTANTS: readonly Mutant[] = [
     by: 'versionOf(context.ballot, 0)',
   },
   {
-    name: 'a batch whose operations all apply to P',
+    name: 'every operation of a batch applied to the initial state',
     file: 'core/register/mutation',
     find: 'known ?? applyOne(draft, op,',
     by: 'known ?? applyOne(index === 0 ? draft : Object.assign(draft, fieldsOf(base)), op,',
@@ -118,7 +118,7 @@ const IDENTITY_MUTANTS: readonly Mutant[] = [
     by: '',
   },
   {
-    name: 'reused incarnation: none drawn when the clock falls back',
+    name: 'reused incarnation: not renewed when the clock moves backwards',
     file: 'core/register/hlc',
     find: 'this.#incarnation = this.newIncarnation();',
     by: '',

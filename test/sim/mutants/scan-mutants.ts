@@ -51,19 +51,19 @@ export const SCAN_MUTANTS: readonly Mutant[] = [
     by: 'this.#chosenExpired = state; return this.#answer({ accepted, state, holding, answered }, 1);',
   },
   {
-    name: 'a span skipped although a key was created in it',
+    name: 'a deleted range skipped although a key was created in it',
     file: 'node/scan/range-reader',
     find: 'reply.created === null',
     by: 'true',
   },
   {
-    name: 'a span confirmed by a restarted replica',
+    name: 'a deleted range confirmed by a restarted replica',
     file: 'node/scan/local-range',
     find: 'check?.since.incarnation === self.incarnation',
     by: 'check !== null',
   },
   {
-    name: 'a span confirmed after created keys were forgotten',
+    name: 'a deleted range confirmed after its creation history overflowed',
     file: 'node/replica/created-keys',
     find: '&& this.count - position <= this.capacity',
     by: '',

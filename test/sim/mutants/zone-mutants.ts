@@ -10,7 +10,7 @@ export const ZONE_MUTANTS: readonly Mutant[] = [
     and: [{ file: 'core/members/rebalance-plan', find: 'if (!hasVoters)', by: 'if (false)' }],
   },
   {
-    name: 'an adoption that ends after its first step',
+    name: 'a migration to zones that ends after its first step',
     file: 'core/members/rebalance-plan',
     find: '&& layout.targetPlacement === undefined',
     by: '',

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { SdkSimulation } from './sdk-simulation.js';
 
-test('a distant client writes a key whose window turns over while its request travels', async (t) => {
+test('a distant client can write a key whose deduplication window is overwritten while its request is in flight', async (t) => {
   await new SdkSimulation().run(async (simulation) => {
     const [near, far] = [await simulation.connect(), await simulation.connect(() => 25)];
     const state = { isDone: false };

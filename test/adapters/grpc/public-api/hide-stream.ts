@@ -24,6 +24,6 @@ Server.prototype.addService = function (service, handlers) {
   addService.call(this, service, Object.fromEntries(hidden));
 };
 
-test.after('the server looked for the private field and did not find it', (t) => {
+test.after('the server detects that the private grpc-js stream field is missing', (t) => {
   t.true(probes > 0);
 });
