@@ -38,6 +38,10 @@ const STORE_CALLS: Uses<Client | Collection> = {
   page: ['get', (db, prefix) => db.page({ prefix })],
 };
 
+const COUNTER_CALLS: Uses<Client | Session> = {
+  increment: ['put', (db, key) => db.increment(`${key}/count`)],
+};
+
 let cluster: LocalCluster;
 let client: Client;
 
@@ -92,6 +96,7 @@ covers(
   (db) => db,
   {
     ...STORE_CALLS,
+    ...COUNTER_CALLS,
     lock: ['get cas', async (db, key) => (await db.lock(`${key}/lock`)).release()],
     watch: ['get', (db, prefix) => first(db.watch({ prefix, snapshot: true }))],
   },
@@ -101,12 +106,12 @@ covers(
     // These members do not read or write values, so there is nothing to record.
     ...['cluster', 'breakers', 'metrics', 'onEvent', 'close', 'resolve'],
     // These members are internal to the SDK.
-    ...['dispatch', 'updater', 'localNodeId', 'readLocal', 'subscribeToKeys', 'listKeys', 'withTap'],
+    ...['dispatch', 'updater', 'incrementer', 'localNodeId', 'readLocal', 'subscribeToKeys', 'listKeys', 'withTap'],
     // These members are deprecated aliases of internal ones.
     ...['own', 'atHand', 'followKeys', 'tapped'],
   ],
 );
-covers<Session>('session', (db) => db.session(), KEY_CALLS, ['token', 'keys', 'forget']);
+covers<Session>('session', (db) => db.session(), { ...KEY_CALLS, ...COUNTER_CALLS }, ['token', 'keys', 'forget']);
 covers<Collection>('collection', (db) => db.collection('items/'), STORE_CALLS, ['prefix']);
 covers(
   'nearCache',
