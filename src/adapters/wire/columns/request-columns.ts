@@ -1,6 +1,5 @@
 /** Columnar encoding of client requests, used on SDK streams and for forwarding between nodes. */
 import type { Reservation } from '../../../core/reservation.js';
-import { LEVELS, type Level } from '../../../core/level.js';
 import type { Ballot, Micros } from '../../../core/register/ballot.js';
 import type { SeenState } from '../../../core/session/seen-state.js';
 import {
@@ -27,39 +26,37 @@ import { readIntegers, readUints, UINT_MAX, writeIntegers, writeUints } from './
 import { readVersions, writeVersions } from './version-column.js';
 import { readSigned, writeSigned } from './counter-column.js';
 import type { Increment } from '../../../core/register/counter.js';
+import {
+  ACQUIRE,
+  AFTER,
+  DELETE,
+  EXPECT_ABSENT,
+  EXPECT_VERSION,
+  EXPIRES,
+  FORM_SHIFT,
+  GET,
+  INCREMENT,
+  KIND_BITS,
+  KNOWN,
+  KNOWN_BITS,
+  LIST,
+  MSGPACK,
+  NAMED,
+  OBSERVE,
+  PUT,
+  RELEASE,
+  RESERVATION_BITS,
+  RETRY,
+  REVERSE,
+  SCAN,
+  STALE,
+  countFields,
+  levelBits,
+  levelOf,
+  type Counts,
+} from './request-flags.js';
 
-const GET = 0;
-const PUT = 1;
-const DELETE = 2;
-const LIST = 3;
-const KIND_BITS = 3;
-const LEVEL_SHIFT = 2;
-const STALE = 1 << 4;
-const MSGPACK = 1 << 5;
-const FORM_SHIFT = 6;
-/** Flag of a LIST request: the node coordinates a scan. The form bits then say what the scan returns. */
-const SCAN = 1 << 5;
-const EXPECT_ABSENT = 1 << 8;
-const EXPECT_VERSION = 1 << 9;
-const EXPIRES = 1 << 10;
-const NAMED = 1 << 11;
-const REVERSE = 1 << 12;
-const KNOWN = 1 << 13;
-/**
- * Flag: the request identifies the latest write to the key that the client's session has seen (by ballot and version
- * for a read, by ballot for a write).
- */
-const AFTER = 1 << 14;
-/** Flag of a PUT request: it is an increment, with an amount and bounds in place of a value. */
-const INCREMENT = 1 << 15;
 const INCREMENT_FIELDS = ['by', 'min', 'max'] as const;
-const KNOWN_BITS = (1 << 16) - 1;
-/** Flags: the request has a reservation. Its client ID is in the column of names, after any idempotency key. */
-const ACQUIRE = 1 << 20;
-const RELEASE = 1 << 21;
-const OBSERVE = ACQUIRE | RELEASE;
-const RESERVATION_BITS = ACQUIRE | RELEASE;
-const RETRY = 1 << 22;
 const CLIENT_ID_LENGTH_MAX = 64;
 
 const FORMS: readonly Form[] = ['consensus', 'blind', 'latency'];
@@ -117,7 +114,7 @@ export function readRequests(reader: FrameReader, count: number): Request[] {
   const bits = readUints(reader, count, KNOWN_BITS | RESERVATION_BITS | RETRY);
   const keys = readTexts(reader, count);
   const timeouts = readUints(reader, count);
-  const columns = new RequestColumns(reader, countBits(bits));
+  const columns = new RequestColumns(reader, countFields(bits));
   const requests = new Array<Request>(count);
   for (let i = 0; i < count; i += 1) {
     const request = columns.next(bits[i]!, keys[i]!, timeouts[i]!);
@@ -182,74 +179,6 @@ function gatherExpectation(expect: Expectation | null, sparse: SparseColumns): n
   if (expect === 'absent') return EXPECT_ABSENT;
   sparse.versions.push(expect);
   return EXPECT_VERSION;
-}
-
-function levelBits(level: Level | null): number {
-  return level === null ? 0 : (LEVELS.indexOf(level) + 1) << LEVEL_SHIFT;
-}
-
-interface Counts {
-  mutations: number;
-  puts: number;
-  increments: number;
-  ttls: number;
-  versions: number;
-  names: number;
-  lists: number;
-  seenBallots: number;
-}
-
-/** Counts how many requests have each optional field, and rejects flags that are invalid for a request's kind. */
-function countBits(bits: readonly number[]): Counts {
-  const counts: Counts = {
-    mutations: 0,
-    puts: 0,
-    increments: 0,
-    ttls: 0,
-    versions: 0,
-    names: 0,
-    lists: 0,
-    seenBallots: 0,
-  };
-  for (const word of bits) {
-    const kind = word & KIND_BITS;
-    if ((word & ~(usedBits(word) | RETRY)) !== 0)
-      throw new CodecError(`the request's flag bits 0x${word.toString(16)} contradict each other`);
-    if ((word & RESERVATION_BITS) !== 0) counts.names += 1;
-    if (kind === LIST) counts.lists += 1;
-    if ((word & KNOWN) !== 0) counts.versions += 1;
-    if ((word & AFTER) !== 0) counts.seenBallots += 1;
-    if ((word & AFTER) !== 0 && kind === GET) counts.versions += 1;
-    if (kind === PUT || kind === DELETE) countMutation(word, counts);
-  }
-  return counts;
-}
-
-function countMutation(word: number, counts: Counts): void {
-  counts.mutations += 1;
-  if ((word & INCREMENT) !== 0) counts.increments += 1;
-  else if ((word & KIND_BITS) === PUT) counts.puts += 1;
-  if ((word & EXPIRES) !== 0) counts.ttls += 1;
-  if ((word & EXPECT_VERSION) !== 0) counts.versions += 1;
-  if ((word & NAMED) !== 0) counts.names += 1;
-  if ((word & EXPECT_ABSENT) !== 0 && (word & EXPECT_VERSION) !== 0)
-    throw new CodecError('a write cannot have both an ifAbsent and an ifVersion condition');
-}
-
-function usedBits(word: number): number {
-  const level = 3 << LEVEL_SHIFT;
-  const mutation = KIND_BITS | level | (3 << FORM_SHIFT) | EXPECT_ABSENT | EXPECT_VERSION | NAMED | AFTER | RELEASE;
-  switch (word & KIND_BITS) {
-    case GET:
-      return KIND_BITS | level | STALE | KNOWN | AFTER | RESERVATION_BITS;
-    case PUT:
-      if ((word & INCREMENT) !== 0) return (mutation & ~(EXPECT_ABSENT | EXPECT_VERSION)) | INCREMENT | EXPIRES;
-      return mutation | MSGPACK | EXPIRES;
-    case DELETE:
-      return mutation;
-    default:
-      return KIND_BITS | REVERSE | ((word & SCAN) === 0 ? 0 : SCAN | level | (3 << FORM_SHIFT));
-  }
 }
 
 /** Rebuilds requests in order, reading from the columns that each request's flags select. */
@@ -368,9 +297,4 @@ class RequestColumns {
     if ((bits & EXPECT_ABSENT) !== 0) return 'absent';
     return (bits & EXPECT_VERSION) === 0 ? null : this.#versions[this.#version++]!;
   }
-}
-
-function levelOf(bits: number): Level | null {
-  const level = (bits >> LEVEL_SHIFT) & 3;
-  return level === 0 ? null : LEVELS[level - 1]!;
 }
