@@ -155,3 +155,7 @@ test('a leaving node may acknowledge a write whose record it deletes in the same
 test('the checker exempts a write at ONE whose only copy is on a node removed while unreachable', (t) => {
   t.is(runWithoutScans(drawMemberPlan(1_441_008_504)).violation, undefined);
 });
+
+test('a node that is removed and added again includes its old membership record in its Merkle tree', (t) => {
+  t.is(runPlan(drawMemberPlan(83_300_277)).violation, undefined);
+});

@@ -51,6 +51,12 @@ export class MerkleForest {
     }
   }
 
+  /** Whether each of these arcs that this node stores has a tree, now or after {@link merge}. */
+  covers(arcs: readonly Arc[]): boolean {
+    const groups = new Set([...this.#trees.values()].flatMap(({ arc }) => [arc.group, groupAfter(arc)]));
+    return arcs.every((arc) => !keeps(arc, this.self) || groups.has(arc.group));
+  }
+
   /**
    * Merges the trees of arcs that have the same replicas after a rebalance step. Returns false and changes nothing if
    * `arcs` is not the expected result of that step.

@@ -134,11 +134,13 @@ export class MerkleIndex {
     const { ring, context } = this.#deps;
     const previous = this.#groups;
     this.#groups = groupsOf(ring);
-    if (this.#groups.now === previous.now) {
+    // A new tree starts empty, which is wrong if the store still has records of its range.
+    const mayReuse = !this.#hasForeign || this.forest.covers(ring.arcs);
+    if (mayReuse && this.#groups.now === previous.now) {
       this.forest.setArcs(ring.arcs);
       return this.#maybeDrop();
     }
-    if (this.#groups.now === previous.afterStep && this.forest.merge(ring.arcs)) {
+    if (mayReuse && this.#groups.now === previous.afterStep && this.forest.merge(ring.arcs)) {
       this.#hasForeign = true;
       return this.#maybeDrop();
     }
