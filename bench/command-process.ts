@@ -4,19 +4,19 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Janitor } from '../cluster/processes/orphan-cleanup.js';
+import { OrphanCleanup } from '../cluster/processes/orphan-cleanup.js';
 
 const CLI = fileURLToPath(new URL('../src/bin/cli.js', import.meta.url));
 
 /** Runs a command to its end, and rejects if it fails. The command is killed if this process exits first. */
 export async function runCommand(...args: readonly string[]): Promise<void> {
   const running = promisify(execFile)(process.execPath, [CLI, ...args]);
-  const janitor = new Janitor(undefined);
-  janitor.watch({ pid: running.child.pid!, onExit: (run) => running.child.once('exit', run) });
+  const cleanup = new OrphanCleanup(undefined);
+  cleanup.watch({ pid: running.child.pid!, onExit: (run) => running.child.once('exit', run) });
   try {
     await running;
   } finally {
-    await janitor.finish();
+    await cleanup.finish();
   }
 }
 

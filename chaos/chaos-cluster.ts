@@ -54,9 +54,9 @@ export async function startChaosCluster(options: StartChaosClusterOptions = {}):
   checkOptions('startChaosCluster', options, START_CHAOS_CLUSTER);
   let links: ProxiedLinks | undefined;
   try {
-    const launched = await launchCluster(options, async ({ topology, folder, janitor }) => {
+    const launched = await launchCluster(options, async ({ topology, folder, cleanup }) => {
       const zones = plannedZoneSettings(folder, topology, options);
-      links ??= await ProxiedLinks.open({ folder, use: options.toxiproxy, janitor, zones });
+      links ??= await ProxiedLinks.open({ folder, use: options.toxiproxy, cleanup, zones });
       return links.rewire(topology);
     });
     return new ChaosCluster(launched, links!);

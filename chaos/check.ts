@@ -6,7 +6,7 @@ import { checkDeletedKeys } from './checkers/deleted-keys.js';
 import { checkEffectOnce } from './checkers/effect-once.js';
 import { checkLinearizability } from './checkers/linearizability.js';
 import { checkLostWrites, type DiscardedWrite } from './checkers/lost-writes.js';
-import { pairOperations, withoutWeakVersion, type Operation } from './checkers/operation.js';
+import { isTransactional, keysOf, pairOperations, withoutWeakVersion, type Operation } from './checkers/operation.js';
 import { checkReceipts, type DurableCopies } from './checkers/receipts.js';
 import { checkMonotonicReads, checkReadYourWrites } from './checkers/session-guarantees.js';
 import { checkSuccessors, checkVersionValues } from './checkers/version-values.js';
@@ -15,9 +15,11 @@ import type { Outcome, Verdict } from './checkers/verdict.js';
 import type { HistoryEvent } from './history.js';
 
 export type { Counterexample, Outcome, Verdict, Violation } from './checkers/verdict.js';
+import { checkSerializability } from './checkers/transactions/serializability.js';
+import { splitHistory } from './checkers/transactions/split-history.js';
 
 export interface CheckOptions {
-  /** Maximum number of search states per key before the key is reported as undecided. Default: 300,000. */
+  /** The search states allowed for each key, or each group of keys that transactions connect. Default: 300,000. */
   readonly budget?: number;
   /** The replication factor. If omitted, the acknowledgement counts and guarantees in receipts are not validated. */
   readonly replicas?: number;
@@ -65,17 +67,23 @@ export interface CheckResult {
 export function check(history: readonly HistoryEvent[], options: CheckOptions = {}): CheckResult {
   checkOptions('check', options, CHECK);
   const operations = pairOperations(history);
-  const normalized = operations.map(withoutWeakVersion);
+  const split = splitHistory(operations);
+  const { perKey, committed } = split;
+  const normalized = perKey.map(withoutWeakVersion);
   const verdicts = [
-    checkLinearizability(normalized, { budget: options.budget }),
-    checkReadYourWrites(operations),
-    checkMonotonicReads(operations),
+    checkLinearizability(
+      normalized.filter(({ key }) => !committed.has(key)),
+      { budget: options.budget },
+    ),
+    ...(operations.some(isTransactional) ? [checkSerializability(split, options.budget)] : []),
+    checkReadYourWrites(perKey),
+    checkMonotonicReads(perKey),
     checkLostWrites(normalized, { discarded: options.discarded }),
-    checkEffectOnce(operations),
-    checkDefiniteFailures(operations),
-    checkDeletedKeys(operations),
-    checkVersionValues(operations),
-    checkSuccessors(operations),
+    checkEffectOnce(perKey),
+    checkDefiniteFailures(perKey),
+    checkDeletedKeys(perKey),
+    checkVersionValues(perKey),
+    checkSuccessors(perKey),
   ];
   if (options.replicas !== undefined) {
     verdicts.push(checkReceipts(operations, { replicas: options.replicas, copies: options.copies }));
@@ -84,7 +92,7 @@ export function check(history: readonly HistoryEvent[], options: CheckOptions = 
   const result = {
     verdict: overall(verdicts),
     operations: operations.length,
-    keys: new Set(operations.map(({ key }) => key)).size,
+    keys: new Set(operations.flatMap(keysOf)).size,
     outcomes: { ok: count(operations, 'ok'), fail: count(operations, 'fail'), unknown: count(operations, 'unknown') },
     verdicts,
   };

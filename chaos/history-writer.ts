@@ -4,9 +4,13 @@ import { MsgpackValueCodec } from '../src/adapters/wire/value-codec.js';
 import type { GetResult, MutateResult } from '../src/client/results.js';
 import { FulcrumError } from '../src/core/errors.js';
 import type { HistoryEvent, HistoryKind, HistoryReceipt } from './history.js';
+import { isMutation } from './checkers/operation.js';
 
 /** The request fields that a history records when an operation starts. */
-export interface InvokeFields extends Pick<HistoryEvent, 'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final'> {
+export interface InvokeFields extends Pick<
+  HistoryEvent,
+  'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final' | 'items' | 'retried'
+> {
   /** The write inherits the expiry of the value that it replaces. */
   readonly keepExpiry?: boolean;
 }
@@ -22,7 +26,9 @@ const ttlsOf = new WeakMap<HistoryEvent[], Map<string, number>>();
 /** An operation in flight. Call exactly one of its callbacks, once. */
 export interface PendingOperation {
   readonly succeeded: (result: ReadResult | MutateResult) => void;
-  readonly failed: (error: unknown) => void;
+  /** For a transaction, whose result has no single value or version. */
+  readonly succeededWith: (fields: Partial<HistoryEvent>) => void;
+  readonly failed: (error: unknown, fields?: Partial<HistoryEvent>) => void;
 }
 
 /** Offset from `performance.now()` to the system's monotonic clock, which all local processes share. */
@@ -48,14 +54,19 @@ export class HistoryWriter {
 
   begin(key: string, kind: HistoryKind, asked: InvokeFields = {}): PendingOperation {
     const process = this.#free.pop() ?? this.#newSlot();
+    for (const item of asked.items ?? []) if (item.ttlMs !== undefined) this.#rememberTtl(item.key, item.ttlMs);
     const begun = this.#beginAs(process, historyTimeMs(), key, kind, this.#withTtl(key, asked));
     const freed =
-      <V>(end: (value: V) => void) =>
-      (value: V): void => {
-        end(value);
+      <A extends unknown[]>(end: (...args: A) => void) =>
+      (...args: A): void => {
+        end(...args);
         this.#free.push(process);
       };
-    return { succeeded: freed(begun.succeeded), failed: freed(begun.failed) };
+    return {
+      succeeded: freed(begun.succeeded),
+      succeededWith: freed(begun.succeededWith),
+      failed: freed(begun.failed),
+    };
   }
 
   /**
@@ -81,7 +92,8 @@ export class HistoryWriter {
     };
     return {
       succeeded: (result) => end('ok', 'found' in result ? read(result) : written(result, this.session !== undefined)),
-      failed: (error) => end(isDefinite(error, kind) ? 'fail' : 'unknown', refused(error)),
+      succeededWith: (fields) => end('ok', fields),
+      failed: (error, fields) => end(isDefinite(error, kind) ? 'fail' : 'unknown', { ...refused(error), ...fields }),
     };
   }
 
@@ -90,11 +102,14 @@ export class HistoryWriter {
    * loss.
    */
   #withTtl(key: string, { keepExpiry = false, ...asked }: InvokeFields): InvokeFields {
-    const ttls = ttlsOf.get(this.events);
-    const ttlMs = keepExpiry ? ttls?.get(key) : asked.ttlMs;
+    const ttlMs = keepExpiry ? ttlsOf.get(this.events)?.get(key) : asked.ttlMs;
     if (ttlMs === undefined) return asked;
-    ttlsOf.set(this.events, (ttls ?? new Map<string, number>()).set(key, ttlMs));
+    this.#rememberTtl(key, ttlMs);
     return { ...asked, ttlMs };
+  }
+
+  #rememberTtl(key: string, ttlMs: number): void {
+    ttlsOf.set(this.events, (ttlsOf.get(this.events) ?? new Map<string, number>()).set(key, ttlMs));
   }
 
   #newSlot(): string {
@@ -132,7 +147,7 @@ function refused(error: unknown): Partial<HistoryEvent> {
 
 /** Returns whether the operation certainly had no effect, which is always true of a read. */
 function isDefinite(error: unknown, kind: HistoryKind): boolean {
-  return kind === 'get' || (error instanceof FulcrumError && error.definite);
+  return !isMutation({ kind }) || (error instanceof FulcrumError && error.definite);
 }
 
 function named(version: string | undefined): { version?: string } {
@@ -144,7 +159,7 @@ function recorded(receipt: HistoryReceipt): HistoryReceipt {
   return version === undefined ? rest : { ...rest, version };
 }
 
-function withoutVersion({ version: _, ...rest }: HistoryReceipt): HistoryReceipt {
+export function withoutVersion({ version: _, ...rest }: HistoryReceipt): HistoryReceipt {
   return rest;
 }
 

@@ -10,6 +10,8 @@
  *   as a read, and the optional `version` is the version that it found.
  * - `unknown`, or no completion: the operation may apply at any time, or never.
  *
+ * The kinds `commit`, `snapshot` and `resolve` are transactions. Their `key` is empty, and `items` lists their keys.
+ *
  * A process has one operation in flight at a time, and may continue after `unknown`. `time` is in milliseconds on a
  * monotonic clock that all processes share. Events are ordered by time, then by line. When merging files, put
  * invocations first among events with equal times, so that possibly concurrent operations overlap.
@@ -20,11 +22,23 @@ import { GUARANTEES, type Guarantee, type Receipt } from '../src/core/receipt.js
 const EVENT_TYPES = ['invoke', 'ok', 'fail', 'unknown'] as const;
 export type EventType = (typeof EVENT_TYPES)[number];
 
-const HISTORY_KINDS = ['get', 'put', 'cas', 'create', 'delete'] as const;
+const HISTORY_KINDS = ['get', 'put', 'cas', 'create', 'delete', 'commit', 'snapshot', 'resolve'] as const;
 export type HistoryKind = (typeof HISTORY_KINDS)[number];
 
 /** The consistency metadata (receipt) returned with an operation. Only `guarantee` is required in a history. */
 export type HistoryReceipt = { readonly guarantee: Guarantee } & Partial<Omit<Receipt, 'guarantee'>>;
+
+/** One key of a commit or a snapshot. */
+export interface HistoryItem {
+  readonly key: string;
+  /** The value written or read; null for a delete or an absent key. A key that is only checked has none. */
+  readonly value?: string | null;
+  /** The version that a commit checks, or `absent`. */
+  readonly expect?: string;
+  /** The version that a snapshot read. */
+  readonly version?: string;
+  readonly ttlMs?: number;
+}
 
 export interface HistoryEvent {
   readonly type: EventType;
@@ -61,6 +75,17 @@ export interface HistoryEvent {
   /** The error code of a `fail` or `unknown` event. */
   readonly code?: string;
   readonly receipt?: HistoryReceipt;
+  /** The checks and writes of a commit (on `invoke`), or the results of a snapshot (on `ok`). */
+  readonly items?: readonly HistoryItem[];
+  /** After CONDITION_FAILED of a commit: the key whose check failed, which `version` then describes. */
+  readonly failedKey?: string;
+  /**
+   * True for a commit of `client.transaction`. Attempts with the same `op` may differ, a failed check is not final, and
+   * a `replayed` receipt means that another attempt applied.
+   */
+  readonly retried?: boolean;
+  /** On a successful resolve: whether the commit with the same `op` applied. Omitted if that is still unknown. */
+  readonly applied?: boolean;
 }
 
 const isText = (value: unknown): boolean => typeof value === 'string';
@@ -97,6 +122,18 @@ const EVENT_FIELDS: { readonly [F in keyof Required<HistoryEvent>]: Field } = {
   final: FLAG,
   code: TEXT,
   receipt: OBJECT,
+  items: [(value) => Array.isArray(value) && value.every(OBJECT[0]), 'a list of objects'],
+  failedKey: TEXT,
+  retried: FLAG,
+  applied: FLAG,
+};
+
+const ITEM_FIELDS: { readonly [F in keyof Required<HistoryItem>]: Field } = {
+  key: TEXT,
+  value: TEXT_OR_NULL,
+  expect: TEXT,
+  version: TEXT,
+  ttlMs: AMOUNT,
 };
 
 const RECEIPT_FIELDS: { readonly [F in keyof Required<HistoryReceipt>]: Field } = {
@@ -191,12 +228,27 @@ function parseLine(line: string): HistoryEvent | string {
 function eventProblem(event: { readonly [field: string]: unknown }): string | undefined {
   const missing = REQUIRED.find((field) => event[field] === undefined);
   if (missing !== undefined) return `"${missing}" is missing`;
-  const problem = fieldsProblem(event, EVENT_FIELDS, '');
+  const problem = fieldsProblem(event, EVENT_FIELDS, '') ?? itemsProblem(event);
   if (problem !== undefined) return problem;
   const { receipt } = event as { receipt?: { [field: string]: unknown } };
   if (receipt === undefined) return undefined;
   if (receipt['guarantee'] === undefined) return '"receipt.guarantee" is missing';
   return fieldsProblem(receipt, RECEIPT_FIELDS, 'receipt.');
+}
+
+function itemsProblem({ type, kind, items }: Partial<HistoryEvent>): string | undefined {
+  const isResult = kind === 'snapshot' && type === 'ok';
+  if (items === undefined)
+    return isResult || (kind === 'commit' && type === 'invoke') ? '"items" is missing' : undefined;
+  if (kind !== 'commit' && kind !== 'snapshot') return 'only a commit or a snapshot can have "items"';
+  const required: readonly (keyof HistoryItem)[] = isResult ? ['key', 'value'] : ['key'];
+  for (const [at, item] of items.entries()) {
+    const missing = required.find((field) => item[field] === undefined);
+    if (missing !== undefined) return `"items[${at}].${missing}" is missing`;
+    const problem = fieldsProblem({ ...item }, ITEM_FIELDS, `items[${at}].`);
+    if (problem !== undefined) return problem;
+  }
+  return new Set(items.map(({ key }) => key)).size < items.length ? '"items" lists a key twice' : undefined;
 }
 
 function fieldsProblem(

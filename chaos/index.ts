@@ -23,7 +23,7 @@ export {
   type ClockSkewOptions,
 } from './faults/node-faults.js';
 export { check, renderVerdicts, type CheckOptions, type CheckResult } from './check.js';
-export { parseHistory, serializeHistory, type HistoryEvent } from './history.js';
+export { parseHistory, serializeHistory, type HistoryEvent, type HistoryItem } from './history.js';
 export { recordHistory, type RecordedClient, type RecordOptions } from './record-history.js';
 export { runScenario, type RunOptions, type RunResult, type RunWatcher } from './run/run-scenario.js';
 export { parseScenario } from './scenario/parse.js';

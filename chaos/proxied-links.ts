@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Janitor } from '../cluster/processes/orphan-cleanup.js';
+import type { OrphanCleanup } from '../cluster/processes/orphan-cleanup.js';
 import { killAndWait } from '../cluster/processes/signals.js';
 import type { Topology } from '../src/core/cluster-file/topology.js';
 import { Network, type Upstream } from './network.js';
@@ -17,7 +17,7 @@ interface ProxiedLinksOptions {
   readonly folder: string;
   readonly use?: 'installed' | 'embedded' | undefined;
   /** Stops the proxies when this process exits or is killed. If undefined, they outlive this process. */
-  readonly janitor: Janitor | undefined;
+  readonly cleanup: OrphanCleanup | undefined;
   /** Chooses each proxy's upstream. Default: the target node's address. */
   readonly upstream?: Upstream | undefined;
   /** The latency between zones, which is saved in `folder`. */
@@ -30,18 +30,18 @@ export class ProxiedLinks {
 
   private constructor(
     readonly toxiproxy: ChosenToxiproxy,
-    private readonly janitor: Janitor | undefined,
+    private readonly cleanup: OrphanCleanup | undefined,
     private readonly options: Pick<ProxiedLinksOptions, 'upstream' | 'zones'>,
   ) {}
 
-  static async open({ folder, use, janitor, upstream, zones = {} }: ProxiedLinksOptions): Promise<ProxiedLinks> {
+  static async open({ folder, use, cleanup, upstream, zones = {} }: ProxiedLinksOptions): Promise<ProxiedLinks> {
     await writeZoneSettings(folder, zones);
     const logFile = join(folder, 'toxiproxy.log');
     // On a busy connection, toxiproxy-server overlaps two latency toxics. The embedded server adds them up.
     const preferEmbedded = (zones.latency ?? '0') !== '0';
-    const toxiproxy = await chooseToxiproxy({ use, preferEmbedded, withParent: janitor !== undefined, logFile });
-    if (toxiproxy.process !== undefined) janitor?.watch(toxiproxy.process);
-    return new ProxiedLinks(toxiproxy, janitor, { upstream, zones });
+    const toxiproxy = await chooseToxiproxy({ use, preferEmbedded, withParent: cleanup !== undefined, logFile });
+    if (toxiproxy.process !== undefined) cleanup?.watch(toxiproxy.process);
+    return new ProxiedLinks(toxiproxy, cleanup, { upstream, zones });
   }
 
   /** The cluster's current proxies. Throws if {@link rewire} has not created them yet. */
@@ -53,7 +53,7 @@ export class ProxiedLinks {
   /** Creates or replaces the proxies and returns the topology with their addresses. */
   async rewire(topology: Topology): Promise<Topology> {
     await this.releasePorts();
-    if (this.toxiproxy.kind === 'given' && this.janitor !== undefined) reapLater(this.toxiproxy.url, topology.name);
+    if (this.toxiproxy.kind === 'given' && this.cleanup !== undefined) reapLater(this.toxiproxy.url, topology.name);
     this.#network = await Network.create(this.toxiproxy.url, topology, this.options);
     return this.#network.rewire(topology);
   }

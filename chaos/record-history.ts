@@ -1,6 +1,7 @@
 /** Wraps a client to record its calls for the consistency checkers. */
 import type { Client } from '../src/client/client.js';
 import { Collection } from '../src/client/collections/collection.js';
+import { deletePrefix } from '../src/client/scan/delete-prefix.js';
 import { checkOptions, type OptionNames } from '../src/core/option-names.js';
 import type { HistoryEvent } from './history.js';
 import { HistoryWriter } from './history-writer.js';
@@ -30,8 +31,8 @@ const callersOf = new WeakMap<HistoryEvent[], number>();
 
 /**
  * Returns a client that records every value it reads or writes: single calls, batches, updates, locks, scans, pages,
- * watches, sessions, collections and the near cache. Write distinct values, so that a checker can tell writes apart.
- * An increment is recorded as a put with a version and no value.
+ * transactions, watches, sessions, collections and the near cache. Write distinct values, so that a checker can tell
+ * writes apart. An increment is recorded as a put with a version and no value.
  *
  * @throws INVALID_ARGUMENT if an option is unknown.
  * @example
@@ -48,7 +49,7 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
   callersOf.set(history, number);
   const process = options.process ?? `c${number}`;
   const writer = new HistoryWriter(history, process, options.session);
-  // Only `update` and `lock` need a client that intercepts each request, so it is created on first use.
+  // Only some methods need a client that intercepts each request, so it is created on first use.
   let tappedClient: ReturnType<Client['withTap']> | undefined;
   const tapped = (): ReturnType<Client['withTap']> => (tappedClient ??= client.withTap(historyTap(writer)));
   let [sessions, watches] = [0, 0];
@@ -60,6 +61,11 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
     nearCache: client.nearCache && recordedCache(client.nearCache, new HistoryWriter(history, `${process}.cache`)),
     update: (...args: Parameters<Client['update']>) => tapped().update(...args),
     lock: (...args: Parameters<Client['lock']>) => tapped().lock(...args),
+    deletePrefix: (...args: Parameters<Client['deletePrefix']>) => deletePrefix(recorded, ...args),
+    atomic: () => tapped().atomic(),
+    snapshot: (...args: Parameters<Client['snapshot']>) => tapped().snapshot(...args),
+    transaction: (...args: Parameters<Client['transaction']>) => tapped().transaction(...args),
+    resolveTransaction: (...args: Parameters<Client['resolveTransaction']>) => tapped().resolveTransaction(...args),
     collection: (...[prefix, schema]: Parameters<Client['collection']>) => new Collection(recorded, prefix, schema),
     session(...args: Parameters<Client['session']>) {
       sessions += 1;

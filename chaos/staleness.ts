@@ -12,6 +12,7 @@ import {
   writtenValue,
   type Operation,
 } from './checkers/operation.js';
+import { splitHistory } from './checkers/transactions/split-history.js';
 
 interface ReadAge {
   readonly read: Operation;
@@ -21,7 +22,7 @@ interface ReadAge {
 
 /** Returns the staleness of each successful read whose value can be traced to a write or to the initial state. */
 export function readAges(operations: readonly Operation[]): ReadAge[] {
-  return [...byKey(operations).values()].flatMap(agesOfKey);
+  return [...byKey(splitHistory(operations).perKey).values()].flatMap(agesOfKey);
 }
 
 function agesOfKey(ofKey: readonly Operation[]): ReadAge[] {

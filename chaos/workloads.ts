@@ -4,6 +4,8 @@ import type { CallOptions } from '../src/client/calls/options.js';
 import type { Level } from '../src/core/level.js';
 import type { RecordedClient } from './record-history.js';
 import type { Session } from '../src/client/session/session.js';
+import { ACCOUNTS } from './bank/accounts.js';
+import { BankCalls } from './bank/calls.js';
 
 /** A sequential caller, with one call in flight at a time. */
 interface Caller {
@@ -58,7 +60,7 @@ function register({ levels, timeoutMs }: WorkloadOptions): Workload {
 /** Reads at QUORUM and then does a compare-and-set, which needs a majority at any consistency level. */
 async function readAndSwap({ client, label }: Caller, key: string, timeoutMs: number): Promise<unknown> {
   const { found, version } = await client.get(key, { level: 'QUORUM', timeoutMs });
-  const expect = found && version !== undefined ? version : 'absent';
+  const expect = found ? version : 'absent';
   return client.compareAndSet(key, label(), { expect, timeoutMs });
 }
 
@@ -122,8 +124,14 @@ function sessions({ timeoutMs }: WorkloadOptions): Workload {
   };
 }
 
+/** Transfers money between accounts in transactions, and reads the accounts in snapshots. */
+function bank({ timeoutMs }: WorkloadOptions): Workload {
+  const calls = new BankCalls(timeoutMs);
+  return { name: 'bank', keys: ACCOUNTS, step: ({ client, random, label }) => calls.next(client, random, label) };
+}
+
 /** All workloads, by their names in scenario files. */
-export const WORKLOADS = { register, counters, deletes, latency, sessions } as const satisfies {
+export const WORKLOADS = { register, counters, deletes, latency, sessions, bank } as const satisfies {
   readonly [name: string]: (options: WorkloadOptions) => Workload;
 };
 

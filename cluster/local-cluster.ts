@@ -20,7 +20,7 @@ import type { Credentials, Tls } from '../src/ports/tls.js';
 import { awaitLinks, awaitReady, START_TIMEOUT_MS, type StartupStage } from './processes/readiness.js';
 import { writeClusterFile, type ClusterFile } from '../src/adapters/cluster-file/cluster-file.js';
 import { PORT_ATTEMPTS, startFailure, type StartedCluster } from './processes/start-nodes.js';
-import type { Janitor } from './processes/orphan-cleanup.js';
+import type { OrphanCleanup } from './processes/orphan-cleanup.js';
 import { NODE_EXIT } from './processes/node-exit.js';
 import { spawnNode, type NodeChild } from './processes/node-child.js';
 import { pauseProcess, resumeProcess, killAndWait, stopProcess } from './processes/signals.js';
@@ -63,7 +63,7 @@ export interface AddNodeOptions extends ChangeMembersOptions {
 
 /** The processes and resources of a started cluster. */
 export interface LaunchedCluster extends StartedCluster {
-  readonly janitor: Janitor;
+  readonly cleanup: OrphanCleanup;
   /** Credentials that clients present to the nodes. */
   readonly credentials: Credentials;
 }
@@ -84,7 +84,7 @@ export class LocalCluster implements AsyncDisposable {
   /** Path of this cluster's cluster.json. Pass it to the `fulcrum` command as `--cluster`. */
   readonly file: string;
   #cluster: ClusterFile;
-  readonly #janitor: Janitor;
+  readonly #cleanup: OrphanCleanup;
   /** Credentials that clients present to the nodes. */
   readonly credentials: Credentials;
   readonly #children: Map<string, NodeChild>;
@@ -98,10 +98,10 @@ export class LocalCluster implements AsyncDisposable {
   #stopped: Promise<void> | undefined;
 
   /** Use {@link startCluster} to create a cluster. */
-  constructor({ cluster, children, janitor, credentials }: LaunchedCluster) {
+  constructor({ cluster, children, cleanup, credentials }: LaunchedCluster) {
     this.file = cluster.file;
     this.#cluster = cluster;
-    this.#janitor = janitor;
+    this.#cleanup = cleanup;
     this.credentials = credentials;
     this.#children = new Map(children.map((child) => [child.node.id, child]));
   }
@@ -292,7 +292,7 @@ export class LocalCluster implements AsyncDisposable {
     for (let attempt = 1; ; attempt += 1) {
       const child = spawnNode(this.#cluster, node, { withParent: true });
       this.#children.set(node.id, child);
-      this.#janitor.watch(child);
+      this.#cleanup.watch(child);
       const problem = await awaitReady(child, START_TIMEOUT_MS, until);
       if (problem === undefined) return;
       await killAndWait(child);
@@ -334,7 +334,7 @@ export class LocalCluster implements AsyncDisposable {
     await Promise.allSettled([...this.#clients].map((client) => client.close()));
     (await this.#admin)?.close();
     await Promise.all([...this.#children.values()].map(stopProcess));
-    await this.#janitor.finish();
+    await this.#cleanup.finish();
   }
 
   #child(id: string): NodeChild {

@@ -50,7 +50,7 @@ interface LocalTopologyOptions extends ClusterSettings {
 /** Returns a topology of nodes n1, n2, … on loopback. Throws INVALID_ARGUMENT if the settings are invalid. */
 export function localTopology({ zones, ports, ...options }: LocalTopologyOptions): Topology {
   const nodes = plannedNodes(undefined, { nodes: options.nodes, zones });
-  checked('nodes', nodes, { least: 1, most: NODES_MAX, whole: true });
+  checked('nodes', nodes, { min: 1, max: NODES_MAX, integer: true });
   if (zones !== undefined) checkZones(zones, nodes);
   const node = (index: number): NodeTopology => ({
     id: `n${index + 1}`,

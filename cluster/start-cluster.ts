@@ -13,7 +13,7 @@ import {
 } from '../src/adapters/cluster-file/cluster-file.js';
 import { requireNodePlatform } from '../src/adapters/system/platform.js';
 import { randomFreePorts } from './processes/ports.js';
-import { Janitor } from './processes/orphan-cleanup.js';
+import { OrphanCleanup } from './processes/orphan-cleanup.js';
 import { LocalCluster, type LaunchedCluster } from './local-cluster.js';
 import { plannedNodes, plannedTopology, type ClusterSettings } from './planned-topology.js';
 import { startAll } from './processes/start-nodes.js';
@@ -72,7 +72,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
 
 /**
  * Hook that inserts proxies in front of the nodes before they start, and returns the topology with the new addresses.
- * The hook must register its processes with `janitor` for cleanup, and is called again after a port conflict.
+ * The hook must register its processes with `cleanup` for cleanup, and is called again after a port conflict.
  */
 type Rewire = (site: RewireContext) => Promise<Topology>;
 
@@ -80,28 +80,28 @@ interface RewireContext {
   readonly topology: Topology;
   /** Absolute path of the folder that contains the cluster file. */
   readonly folder: string;
-  readonly janitor: Janitor;
+  readonly cleanup: OrphanCleanup;
 }
 
 /** Writes the cluster file, spawns the node processes and waits until they are ready. */
 export async function launchCluster(options: StartClusterOptions, rewire?: Rewire): Promise<LaunchedCluster> {
   requireNodePlatform();
   const folder = await dataFolder(options.folder);
-  const janitor = new Janitor(options.folder === undefined ? folder : undefined);
+  const cleanup = new OrphanCleanup(options.folder === undefined ? folder : undefined);
   try {
     let credentials: Credentials = {};
     const write = async (): Promise<ClusterFile> => {
       const planned = await plan(folder, options);
-      const topology = rewire === undefined ? planned : await rewire({ topology: planned, folder, janitor });
+      const topology = rewire === undefined ? planned : await rewire({ topology: planned, folder, cleanup });
       const cluster = await writeClusterFile(join(folder, CLUSTER_FILE), topology);
       // Read the credentials before spawning any process, to report certificate errors early.
       credentials = await clientCredentials(cluster);
       return cluster;
     };
-    const started = await startAll(write, { withParent: true, spawned: (child) => janitor.watch(child) });
-    return { ...started, janitor, credentials };
+    const started = await startAll(write, { withParent: true, spawned: (child) => cleanup.watch(child) });
+    return { ...started, cleanup, credentials };
   } catch (error) {
-    await janitor.finish();
+    await cleanup.finish();
     throw error;
   }
 }

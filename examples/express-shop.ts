@@ -67,8 +67,8 @@ const cookies = await Promise.all(
 );
 await cluster.kill('n1');
 const baskets = await Promise.all(cookies.map(async (cookie) => (await add('pen', cookie)).text()));
-const whole = baskets.filter((basket) => basket === '["book","pen"]').length;
-console.log(`a node was killed: ${whole} of ${USERS} users still had their basket`);
+const intact = baskets.filter((basket) => basket === '["book","pen"]').length;
+console.log(`a node was killed: ${intact} of ${USERS} users still had their basket`);
 
 const [eager = ''] = cookies;
 const statuses: number[] = [];

@@ -101,5 +101,5 @@ console.log(`another caller is not held up: ${bob.status} ${(await bob.text()).t
 console.log(`the servers asked the cluster ${servers.map((server) => server.askedCluster).join(' and ')} times`);
 
 await Promise.all(servers.map((server) => server.close()));
-const most = BURST + Math.ceil(seconds * RATE_PER_SECOND) + 1;
-if (count(200) < BURST || count(200) > most) throw new Error(`${count(200)} calls were let through`);
+const maxAllowed = BURST + Math.ceil(seconds * RATE_PER_SECOND) + 1;
+if (count(200) < BURST || count(200) > maxAllowed) throw new Error(`${count(200)} calls were let through`);

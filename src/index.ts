@@ -54,7 +54,7 @@ export type {
   StalenessEstimate,
   Traffic,
 } from './core/live/live-sample.js';
-export type { GetResult, IncrementResult, MutateResult } from './client/results.js';
+export type { ConditionalReadResult, GetResult, IncrementResult, MutateResult, ReadResult } from './client/results.js';
 export type { Entry } from './client/calls/batch.js';
 export type { PutEntry } from './client/calls/put-entry.js';
 export type { ClientEvent, ClientListener } from './client/events.js';
@@ -69,17 +69,45 @@ export type {
 export type { ClusterView } from './client/nodes/cluster-view.js';
 export type { NodeBreaker } from './client/nodes/node-pool.js';
 export type { Balance } from './client/nodes/balancer.js';
-export type { Page, PageOptions, Pagination, RangeOptions, ScanItem, ScanOptions } from './client/scan/scan-options.js';
+export type { DeletePrefixOptions, DeletePrefixResult } from './client/scan/delete-prefix.js';
+export type {
+  CountOptions,
+  KeysPage,
+  Page,
+  PageOptions,
+  Pagination,
+  RangeOptions,
+  ScanItem,
+  ScanOptions,
+} from './client/scan/scan-options.js';
 export type { Lease } from './client/lock/lease.js';
 export type { LockOptions } from './client/lock/lock.js';
 export type { Watcher } from './client/watch/watcher.js';
 export type { WatchedChange, WatchOptions } from './client/watch/watch-options.js';
+export type { AtomicOperation } from './client/transaction/atomic.js';
+export type {
+  AtomicPutOptions,
+  CommitOptions,
+  CommitResult,
+  SnapshotOptions,
+  TransactionOptions,
+  TransactionRead,
+  TransactionResolution,
+} from './client/transaction/types.js';
+export type { Transaction, TransactionCollection } from './client/transaction/transaction.js';
 export type { Fate, Resolution } from './client/calls/resolve.js';
 export type { CacheStats } from './client/cache/cache-counters.js';
-export type { CachedGetOptions, CachedResult, CacheSource, NearCache } from './client/cache/near-cache.js';
+export type {
+  CachedGetOptions,
+  CachedReadResult,
+  CachedResult,
+  CacheSource,
+  NearCache,
+} from './client/cache/near-cache.js';
 export type { Session } from './client/session/session.js';
 export type { Change, UpdateResult } from './client/update/types.js';
 export type { Collection, CollectionChange, CollectionEntry } from './client/collections/collection.js';
+export type { CollectionWatcher } from './client/collections/collection-watcher.js';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './client/collections/standard-schema.js';
 export type {
   CallOptions,

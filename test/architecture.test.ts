@@ -31,6 +31,7 @@ const programs = [
   'examples/rate-limited-api.ts',
   'examples/order-intake.ts',
   'examples/express-shop.ts',
+  'examples/shop.ts',
   'examples/nightly-job.ts',
   'examples/partition-test.ts',
 ];

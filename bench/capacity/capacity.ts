@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { currentLoad, machineFacts, type MachineFacts } from '../../chaos/measure/machine.js';
-import { Janitor } from '../../cluster/processes/orphan-cleanup.js';
+import { OrphanCleanup } from '../../cluster/processes/orphan-cleanup.js';
 import type { BenchOptions } from '../arguments.js';
 import { clusterLibraryOf } from '../compare/checkout.js';
 import { buildEtcdGo } from '../compare/etcd-go.js';
@@ -41,14 +41,14 @@ export async function measureCapacity(options: CapacityOptions): Promise<Capacit
   const parent = resolve(options.data ?? tmpdir());
   mkdirSync(parent, { recursive: true });
   const temporary = mkdtempSync(join(parent, 'fulcrum-capacity-'));
-  const janitor = new Janitor(temporary);
+  const cleanup = new OrphanCleanup(temporary);
   try {
     const machine = machineFacts(temporary, currentLoad());
     const run = new CapacityRun(options, options.data === undefined ? temporary : parent, temporary);
     for (const size of [...(options.sizes ?? SIZES)].sort((a, b) => a - b)) await run.measure(size);
     return { machine, rows: run.rows };
   } finally {
-    await janitor.finish();
+    await cleanup.finish();
   }
 }
 

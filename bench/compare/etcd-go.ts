@@ -49,7 +49,7 @@ export class EtcdGo implements LoadDriver {
   private constructor(private readonly servers: PeerServers) {
     const endpoints = servers.configs.map(({ port }) => urlOf(port));
     const child = spawn(PROGRAM, ['load', ...endpoints], { stdio: ['pipe', 'pipe', 'inherit'] });
-    servers.janitor.watch({ pid: child.pid!, onExit: (run) => child.once('exit', run) });
+    servers.cleanup.watch({ pid: child.pid!, onExit: (run) => child.once('exit', run) });
     this.processes = [{ name: 'client', pid: child.pid! }, ...servers.processes];
     // The end of the replies already reports that the process has exited.
     this.#requests = child.stdin.on('error', () => undefined);

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, closeSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { Janitor } from '../../cluster/processes/orphan-cleanup.js';
+import { OrphanCleanup } from '../../cluster/processes/orphan-cleanup.js';
 import { randomFreePorts } from '../../cluster/processes/ports.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 import type { MeasuredProcess } from '../measure.js';
@@ -25,7 +25,7 @@ export class PeerServers implements AsyncDisposable {
   private constructor(
     readonly configs: readonly ServerConfig[],
     readonly processes: readonly MeasuredProcess[],
-    readonly janitor: Janitor,
+    readonly cleanup: OrphanCleanup,
   ) {}
 
   static async start(
@@ -38,12 +38,12 @@ export class PeerServers implements AsyncDisposable {
       const name = `s${index + 1}`;
       return { name, folder: join(folder, name), port: ports[index]!, peerPort: ports[SERVERS + index]! };
     });
-    const janitor = new Janitor(folder);
+    const cleanup = new OrphanCleanup(folder);
     const processes = configs.map((config) => {
       mkdirSync(config.folder, { mode: 0o700 });
-      return { name: config.name, pid: startServer(program, argumentsOf(config, configs), config.folder, janitor) };
+      return { name: config.name, pid: startServer(program, argumentsOf(config, configs), config.folder, cleanup) };
     });
-    return new PeerServers(configs, processes, janitor);
+    return new PeerServers(configs, processes, cleanup);
   }
 
   /** Retries `attempt` while the servers form a cluster. Throws after `READY_MS`. */
@@ -66,17 +66,17 @@ export class PeerServers implements AsyncDisposable {
 
   /** Kills the servers and deletes their data. A separate cleanup process does the same if the benchmark is killed. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.janitor.finish();
+    return this.cleanup.finish();
   }
 }
 
-function startServer(program: string, args: readonly string[], folder: string, janitor: Janitor): number {
+function startServer(program: string, args: readonly string[], folder: string, cleanup: OrphanCleanup): number {
   const log = openSync(logOf(folder), 'w');
   const child = spawn(program, args, { cwd: folder, stdio: ['ignore', log, log] });
   closeSync(log);
   const { pid } = child;
   if (pid === undefined) throw new Error(`${program} could not be started`);
-  janitor.watch({ pid, onExit: (run) => child.once('exit', run) });
+  cleanup.watch({ pid, onExit: (run) => child.once('exit', run) });
   return pid;
 }
 

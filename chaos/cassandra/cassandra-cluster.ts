@@ -4,7 +4,7 @@ import { closeSync, existsSync } from 'node:fs';
 import { mkdir, mkdtemp, realpath, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Janitor } from '../../cluster/processes/orphan-cleanup.js';
+import { OrphanCleanup } from '../../cluster/processes/orphan-cleanup.js';
 import { childHandle, type ChildHandle } from '../../cluster/processes/node-child.js';
 import { describeExit } from '../../cluster/processes/node-exit.js';
 import { openLog } from '../../cluster/processes/node-log.js';
@@ -26,13 +26,13 @@ const CONNECT_TIMEOUT_MS = 90_000;
 const ARCHIVE_TIMEOUT_MS = 60_000;
 
 /** Changes the plan before the nodes start, for example to put them behind proxies or in several datacenters. */
-type Rewire = (plan: CassandraPlan, janitor: Janitor) => Promise<CassandraPlan>;
+type Rewire = (plan: CassandraPlan, cleanup: OrphanCleanup) => Promise<CassandraPlan>;
 
 /** Starts the nodes and resolves once all of them serve queries. Throws UNAVAILABLE if a node cannot start. */
 export async function startCassandra(nodes = 3, rewire?: Rewire): Promise<CassandraCluster> {
   const installation = await cassandraInstallation();
   const folder = await realpath(await mkdtemp(join(tmpdir(), 'fulcrum-cassandra-')));
-  const janitor = new Janitor(folder);
+  const cleanup = new OrphanCleanup(folder);
   let cluster: CassandraCluster | undefined;
   try {
     // Each cluster has its own ports, so concurrent clusters can share the loopback addresses.
@@ -42,12 +42,12 @@ export async function startCassandra(nodes = 3, rewire?: Rewire): Promise<Cassan
       return { id: `n${index + 1}`, host, broadcastAddress: host };
     });
     const plan = { name: `cassandra-${port}`, folder, nodes: addresses, port, storagePort };
-    cluster = new CassandraCluster((await rewire?.(plan, janitor)) ?? plan, installation, janitor);
+    cluster = new CassandraCluster((await rewire?.(plan, cleanup)) ?? plan, installation, cleanup);
     await Promise.all(addresses.map(({ id }) => cluster!.start(id)));
     await cluster.waitUntilConnected();
     return cluster;
   } catch (error) {
-    await (cluster?.stop() ?? janitor.finish());
+    await (cluster?.stop() ?? cleanup.finish());
     throw error;
   }
 }
@@ -63,7 +63,7 @@ export class CassandraCluster implements AsyncDisposable {
   constructor(
     readonly plan: CassandraPlan,
     private readonly installation: Installation,
-    private readonly janitor: Janitor,
+    private readonly cleanup: OrphanCleanup,
   ) {
     // A JVM class data sharing (CDS) archive halves the startup work of later nodes.
     this.#archive = join(installation.lib, 'classes.jsa');
@@ -128,7 +128,7 @@ export class CassandraCluster implements AsyncDisposable {
       const args = [sharing, ...javaArguments(this.installation.lib, folder)];
       const child = childHandle(spawn(this.installation.java, args, { detached: true, stdio: ['ignore', log, log] }));
       this.#children.set(node.id, child);
-      this.janitor.watch(child);
+      this.cleanup.watch(child);
       return child;
     } finally {
       closeSync(log);
@@ -158,7 +158,7 @@ export class CassandraCluster implements AsyncDisposable {
     await Promise.all([...this.#children.values()].filter((one) => one !== first).map(killAndWait));
     if (first !== undefined && this.#newArchive !== undefined) await this.#stopGracefully(first, this.#newArchive);
     if (first !== undefined) await killAndWait(first);
-    await this.janitor.finish();
+    await this.cleanup.finish();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

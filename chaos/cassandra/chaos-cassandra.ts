@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import type { Janitor } from '../../cluster/processes/orphan-cleanup.js';
+import type { OrphanCleanup } from '../../cluster/processes/orphan-cleanup.js';
 import { childHandle } from '../../cluster/processes/node-child.js';
 import { processState } from '../../cluster/processes/process-state.js';
 import { startFailure } from '../../cluster/processes/start-nodes.js';
@@ -34,12 +34,12 @@ interface ChaosCassandraOptions {
 export async function startChaosCassandra({ policy, toxiproxy }: ChaosCassandraOptions): Promise<ChaosCassandra> {
   let links: ProxiedLinks | undefined;
   try {
-    const cluster = await startCassandra(3, async (bare, janitor) => {
+    const cluster = await startCassandra(3, async (bare, cleanup) => {
       const nodes = bare.nodes.map((node, index) => ({ ...node, broadcastAddress: `127.0.1.${index + 1}` }));
       const plan = { ...bare, nodes };
       const upstream: Upstream = (from, { id }) => at(plan, id, from === CLIENTS ? 'port' : 'storagePort');
-      links = await ProxiedLinks.open({ folder: plan.folder, use: toxiproxy, janitor, upstream });
-      await startRouter(routesOf(plan, await links.rewire(topologyOf(plan))), janitor);
+      links = await ProxiedLinks.open({ folder: plan.folder, use: toxiproxy, cleanup, upstream });
+      await startRouter(routesOf(plan, await links.rewire(topologyOf(plan))), cleanup);
       return plan;
     });
     try {
@@ -172,14 +172,14 @@ function routesOf(plan: CassandraPlan, wired: Topology): Route[] {
   });
 }
 
-/** Starts the connection router process and registers it with the janitor, which kills it when the cluster stops. */
-async function startRouter(routes: readonly Route[], janitor: Janitor): Promise<void> {
+/** Starts the connection router process and registers it with `cleanup`, which kills it when the cluster stops. */
+async function startRouter(routes: readonly Route[], cleanup: OrphanCleanup): Promise<void> {
   const child = spawn(process.execPath, [ROUTER_SCRIPT, JSON.stringify(routes)], {
     detached: true,
     stdio: ['pipe', 'pipe', 'ignore'],
   });
   const started = childHandle(child);
-  janitor.watch(started);
+  cleanup.watch(started);
   const output = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
   child.stdout.destroy();
   if (!Buffer.isBuffer(output[0])) throw startFailure('The connection router in front of Cassandra failed to start.');

@@ -22,7 +22,7 @@ export function checkCounters(operations: readonly Operation[], isCounter: (key:
 }
 
 /** Parses a number as `recordHistory` records it, such as `(7)`. An absent key counts as 0. */
-function countOf(value: string | null | undefined): number | undefined {
+export function countOf(value: string | null | undefined): number | undefined {
   if (value === null) return 0;
   const match = /^\((\d+)\)$/.exec(value ?? '');
   return match === null ? undefined : Number(match[1]);

@@ -13,7 +13,7 @@ import { verdictOf, type Counterexample, type Verdict, type Violation } from './
  * Default limit on the states that the linearizability search visits per key; reaching it takes 5 to 30 seconds. Large
  * states count as several, which also limits memory to a few hundred megabytes.
  */
-const BUDGET_DEFAULT = 300_000;
+export const BUDGET_DEFAULT = 300_000;
 
 export function checkLinearizability(
   operations: readonly Operation[],

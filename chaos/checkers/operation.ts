@@ -1,6 +1,6 @@
 /** Pairs history events into operations, the input of the checkers. */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
-import type { HistoryEvent } from '../history.js';
+import type { HistoryEvent, HistoryItem } from '../history.js';
 
 /** An invocation merged with its completion. */
 export interface Operation extends Omit<HistoryEvent, 'type' | 'time'> {
@@ -81,8 +81,16 @@ function join(
   };
 }
 
-export function isMutation(operation: Operation): boolean {
-  return operation.kind !== 'get';
+export function isTransactional({ kind }: Pick<Operation, 'kind'>): boolean {
+  return kind === 'commit' || kind === 'snapshot' || kind === 'resolve';
+}
+
+export function keysOf(operation: Operation): string[] {
+  return isTransactional(operation) ? (operation.items ?? []).map(({ key }) => key) : [operation.key];
+}
+
+export function isMutation({ kind }: Pick<Operation, 'kind'>): boolean {
+  return kind !== 'get' && kind !== 'snapshot' && kind !== 'resolve';
 }
 
 export function isConditional(operation: Operation): boolean {
@@ -163,18 +171,32 @@ export function groupBy<T, N>(items: readonly T[], nameOf: (item: T) => N | unde
 
 /** Formats an operation, for example `c3 get → "a" (v7)`. */
 export function describe(operation: Operation): string {
-  const { process, kind, outcome, value, expect, expectValue, version, op, code } = operation;
-  const shown = (text: string | null | undefined): string =>
-    text === undefined ? '?' : text === null ? 'absent' : JSON.stringify(text);
-  const condition =
-    expect !== undefined ? ` if ${expect}` : expectValue !== undefined ? ` if ${shown(expectValue)}` : '';
-  const what =
-    kind === 'get'
-      ? `get${outcome === 'ok' ? ` → ${shown(value)}` : ''}`
-      : `${kind}${kind === 'delete' ? '' : ` ${shown(value)}`}${condition}`;
+  const { process, outcome, version, op, code } = operation;
+  const what = isTransactional(operation) ? describeTransaction(operation) : describeKeyCall(operation);
   const at = version === undefined ? '' : ` (${outcome === 'fail' ? 'found ' : ''}${version})`;
   const end = outcome === 'ok' ? weakness(operation) : ` ${outcome}${code === undefined ? '' : ` ${code}`}`;
   return `${process} ${what}${at}${op === undefined ? '' : ` [${op}]`}${end}`;
+}
+
+export function describeValue(value: string | null | undefined): string {
+  return value === undefined ? '?' : value === null ? 'absent' : JSON.stringify(value);
+}
+
+function describeKeyCall({ kind, outcome, value, expect, expectValue }: Operation): string {
+  if (kind === 'get') return `get${outcome === 'ok' ? ` → ${describeValue(value)}` : ''}`;
+  const condition =
+    expect !== undefined ? ` if ${expect}` : expectValue !== undefined ? ` if ${describeValue(expectValue)}` : '';
+  return `${kind}${kind === 'delete' ? '' : ` ${describeValue(value)}`}${condition}`;
+}
+
+function describeTransaction({ kind, items = [], applied }: Operation): string {
+  if (kind !== 'resolve') return `${kind} {${items.map(describeItem).join(', ')}}`;
+  return applied === undefined ? kind : `${kind} → ${applied ? 'applied' : 'not applied'}`;
+}
+
+function describeItem({ key, value, version, expect }: HistoryItem): string {
+  const state = `${value === undefined ? '' : ` = ${describeValue(value)}`}${version === undefined ? '' : ` (${version})`}`;
+  return `${JSON.stringify(key)}${state}${expect === undefined ? '' : ` if ${expect}`}`;
 }
 
 function weakness(operation: Operation): string {

@@ -3,7 +3,7 @@ import { isLevel, requiredReplicas } from '../../src/core/level.js';
 import { isPolicy } from '../../src/core/policy.js';
 import { GUARANTEES } from '../../src/core/receipt.js';
 import type { HistoryReceipt } from '../history.js';
-import { describe, isConditional, isMutation, type Operation } from './operation.js';
+import { describe, isConditional, isMutation, isTransactional, type Operation } from './operation.js';
 import { strongestGuarantee } from './strongest-guarantee.js';
 import { verdictOf, type Verdict, type Violation } from './verdict.js';
 
@@ -38,8 +38,11 @@ export function checkReceipts(operations: readonly Operation[], options: Receipt
 
 /** Describes the first inconsistency in a receipt, or returns undefined. Absent fields are not checked. */
 function receiptProblem(operation: Operation, receipt: HistoryReceipt, replicaCount: number): string | undefined {
+  // A transaction also lists the missing replicas of its other keys, which do not count towards one key's replicas.
+  const missing = receipt.missing?.filter((node) => receipt.replicas?.includes(node) === true);
+  const ofOneKey = isTransactional(operation) ? { ...receipt, missing } : receipt;
   return (
-    answersProblem(receipt, replicaCount) ??
+    answersProblem(ofOneKey, replicaCount) ??
     levelProblem(receipt, replicaCount) ??
     guaranteeProblem(operation, receipt, replicaCount)
   );
@@ -96,13 +99,17 @@ function guaranteeProblem(operation: Operation, receipt: HistoryReceipt, replica
   if (superseded === true && guarantee === 'linearizable') return 'a superseded write claims to be linearizable';
   if (policy !== undefined && !isPolicy(policy)) return `the receipt has the unknown policy ${String(policy)}`;
   if (policy === undefined || level === undefined || acks === undefined) return undefined;
-  const alwaysConsensus = isMutation(operation) && (isConditional(operation) || operation.named);
+  const alwaysConsensus = usesConsensus(operation);
   const max = strongestGuarantee({ policy, level, acks, replicas: replicaCount, degraded, alwaysConsensus });
   const at = `${level} under ${policy} with ${acks} of ${replicaCount} acknowledgements${degraded ? ', degraded' : ''}`;
   if (max === 'impossible') return `the operation succeeded, but should have failed at ${at}`;
   return GUARANTEES.indexOf(guarantee) < GUARANTEES.indexOf(max)
     ? `the receipt claims ${guarantee} at ${at}, but the strongest possible guarantee is ${max}`
     : undefined;
+}
+
+function usesConsensus(operation: Operation): boolean {
+  return isTransactional(operation) || (isMutation(operation) && (isConditional(operation) || operation.named));
 }
 
 function copiesProblem(

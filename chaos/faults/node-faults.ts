@@ -143,7 +143,7 @@ const UNITS = [
 
 /** Formats a clock offset, such as `+1 h`, `-10 min` or `+250 ms`. */
 function spanText(ms: number): string {
-  const [unit, size] = UNITS.find(([, whole]) => ms % whole === 0) ?? (['ms', 1] as const);
+  const [unit, size] = UNITS.find(([, unitMs]) => ms % unitMs === 0) ?? (['ms', 1] as const);
   return `${ms > 0 ? '+' : ''}${ms / size} ${unit}`;
 }
 

@@ -2,6 +2,7 @@
 import { mayBeLockQueue } from '../../src/core/lock-queue.js';
 import { compareIn, isInRange, type KeyRange } from '../../src/core/scan/key-range.js';
 import type { HistoryEvent } from '../history.js';
+import { isTransactional } from '../checkers/operation.js';
 
 export class ExpectedKeys {
   /** The keys that may have a value, each with the time of the last event that suggested so. */
@@ -35,7 +36,9 @@ export class ExpectedKeys {
 
   #readNewEvents(): void {
     for (; this.#eventsRead < this.history.length; this.#eventsRead += 1) {
-      const { type, kind, key, value, time, receipt } = this.history[this.#eventsRead]!;
+      const { type, kind, key, value, time, receipt, items = [] } = this.history[this.#eventsRead]!;
+      for (const item of items) if (typeof item.value === 'string') this.#seenAtMs.set(item.key, time);
+      if (isTransactional({ kind })) continue;
       if (kind !== 'get' || (type === 'ok' && value !== null)) this.#seenAtMs.set(key, time);
       if (kind !== 'get' && type === 'ok' && receipt?.guarantee !== 'linearizable') this.#weak.add(key);
     }

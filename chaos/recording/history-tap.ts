@@ -1,4 +1,4 @@
-/** Records each request that a client sends. Needed for `update` and `lock`, which make several requests internally. */
+/** Records each request that a client sends. One `update`, `lock` or `transaction` can make several. */
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import type { Waiter } from '../../src/client/calls/calls.js';
 import type { CallTap } from '../../src/client/calls/dispatch.js';
@@ -7,6 +7,7 @@ import { KEEP_EXPIRY } from '../../src/core/register/operation.js';
 import { formatVersion } from '../../src/core/register/version.js';
 import type { PendingOperation, HistoryWriter } from '../history-writer.js';
 import { invokeFieldsOf } from './key-calls.js';
+import { beginTransaction } from './transactions.js';
 
 const codec = new MsgpackValueCodec();
 
@@ -22,6 +23,19 @@ export function historyTap(writer: HistoryWriter): CallTap {
       const expiry = { ttlMs: ttlMs > 0 ? ttlMs : undefined, keepExpiry: ttlMs === KEEP_EXPIRY };
       const asked = invokeFieldsOf({ ...options, ...expiry }, codec.decode(value, encoding));
       return recording(writer.begin(key, expect === undefined ? 'put' : 'cas', asked), waiter);
+    },
+    transaction(request, waiter) {
+      const recorder = beginTransaction(writer, request);
+      return {
+        resolve(reply) {
+          recorder.resolve(reply);
+          waiter.resolve(reply);
+        },
+        reject(error) {
+          recorder.reject(error);
+          waiter.reject(error);
+        },
+      };
     },
   };
 }

@@ -57,12 +57,19 @@ function recordedIncrement(target: Client | Session, writer: HistoryWriter): Cli
   };
 }
 
-/** Wraps `getMany` and `putMany` to record one operation per key. Argument validation is left to the client. */
-export function recordedBatches(client: Client, writer: HistoryWriter): Pick<Client, 'getMany' | 'putMany'> {
+/** Wraps the batch methods to record one operation per key. Argument validation is left to the client. */
+export function recordedBatches(
+  client: Client,
+  writer: HistoryWriter,
+): Pick<Client, 'getMany' | 'putMany' | 'deleteMany'> {
   return {
     getMany<T>(keys: readonly string[], options?: GetOptions) {
       const begun = isList(keys) ? keys.map((key) => writer.begin(key, 'get')) : [];
       return recordEntries(begun, client.getMany<T>(keys, options));
+    },
+    deleteMany(keys, options) {
+      const begun = isList(keys) ? Array.from(keys, (key) => writer.begin(key, 'delete')) : [];
+      return recordEntries(begun, client.deleteMany(keys, options));
     },
     putMany(entries: readonly PutEntry[], options?: PutManyOptions) {
       const begin = (entry: PutEntry | null): PendingOperation => {

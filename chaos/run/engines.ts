@@ -53,6 +53,11 @@ export function assertScenarioSupported(engine: Engine | undefined, scenario: Sc
       `Scenario ${name} uses zones or named clients, which the Cassandra engine does not support. Run it on Fulcrum.`,
     );
   }
+  if (scenario.workloads.includes('bank')) {
+    throw invalidArgument(
+      `Scenario ${name} uses transactions, which the Cassandra engine does not support. Run it on Fulcrum.`,
+    );
+  }
   const foreign = steps.map(({ action }) => action.kind).filter((kind) => !CASSANDRA_ACTIONS.includes(kind));
   if (foreign.length > 0) {
     const asked = [...new Set(foreign)].join(', ');

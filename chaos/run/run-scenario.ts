@@ -17,6 +17,9 @@ import { policiesOn, assertScenarioSupported, startSubject, type Engine, type Su
 import { measure, type Measured } from './run-metrics.js';
 import { awaitConvergence, readFinals, repair, type Converged } from './replica-convergence.js';
 import { StepPlayer, type Span } from './step-player.js';
+import { ACCOUNTS, checkTotals } from '../bank/accounts.js';
+import { checkLocks } from '../bank/locks.js';
+import type { Verdict } from '../checkers/verdict.js';
 
 export interface RunOptions extends SubjectOptions {
   readonly seed: number;
@@ -121,8 +124,10 @@ async function runOn(
   watcher?.phase('running', history);
   const startMs = historyTimeMs();
   const callers = new Callers({ clients, workloads, seed, pauseMs, into: history });
+  const hasBank = scenario.workloads.includes('bank');
   try {
-    await player.play(steps, seconds * 1_000);
+    // Calls after the last fault would release the locks that it left behind.
+    await player.play(steps, seconds * 1_000, hasBank ? () => callers.stop() : undefined);
   } finally {
     await callers.stop();
   }
@@ -130,6 +135,7 @@ async function runOn(
   watcher?.phase('healing', history);
   await cluster.heal();
   watcher?.phase('converging', history);
+  const locks = hasBank ? await checkLocks(cluster, ACCOUNTS) : undefined;
   const late = scenario.late?.flatMap((name) => nodesMatching(cluster.nodes, name).map(({ id }) => id));
   // Connect to each node again, because nodes may have joined or left during the run.
   const present = await pinnedClients(cluster);
@@ -139,6 +145,7 @@ async function runOn(
   await readFinals(keys, any, history);
   watcher?.phase('checking', history);
   const operations = pairOperations(history);
+  const judged = undecidedIf(judge(history, replicas, converged), runProblem(player.spans, operations));
   return {
     scenario,
     engine,
@@ -150,7 +157,7 @@ async function runOn(
     spans: player.spans,
     measured: measure(operations, startMs, endMs),
     settledMs: converged.tookMs,
-    result: undecidedIf(judge(history, replicas, converged), runProblem(player.spans, operations)),
+    result: locks === undefined ? judged : withBankVerdicts(judged, locks, operations),
   };
 }
 
@@ -161,6 +168,14 @@ export function judge(history: readonly HistoryEvent[], replicas: number, conver
     result,
     checkCounters(pairOperations(history), (key) => key.startsWith(COUNTER_PREFIX)),
   );
+}
+
+function withBankVerdicts(result: CheckResult, locks: Verdict, operations: readonly Operation[]): CheckResult {
+  const hasTransfer = operations.some((one) => one.kind === 'commit' && isAcknowledged(one));
+  const withTotals = withVerdict(result, checkTotals(operations));
+  const all = withVerdict(undecidedIf(withTotals, hasTransfer ? undefined : 'No transfer succeeded.'), locks);
+  const isUnreported = all.verdict === 'undecided' && locks.verdict === 'undecided';
+  return isUnreported ? { ...all, reason: 'A node did not report its locks.' } : all;
 }
 
 /** Returns why a run proves nothing about behaviour under faults, or undefined. */

@@ -49,8 +49,8 @@ export class StepPlayer {
     private readonly onSpan?: OnSpan,
   ) {}
 
-  /** Resolves when the time is up and every step has been performed. */
-  async play(steps: readonly Step[], lengthMs: number): Promise<void> {
+  /** Resolves when the time is up and every step has been performed. Open faults last until `onTimeUp` resolves. */
+  async play(steps: readonly Step[], lengthMs: number, onTimeUp?: () => Promise<void>): Promise<void> {
     const startMs = historyTimeMs();
     const under: Promise<void>[] = [];
     for (const step of steps) {
@@ -59,6 +59,7 @@ export class StepPlayer {
     }
     await sleep(Math.max(0, startMs + lengthMs - historyTimeMs()));
     await Promise.all(under);
+    await onTimeUp?.();
     await this.#healAll();
   }
 

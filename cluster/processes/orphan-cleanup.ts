@@ -19,13 +19,13 @@ const SCRIPT = `while read -r line; do pids=$line; done
  * Cleans up a cluster if this process is killed. Nodes exit when their parent does, but a paused node cannot, and the
  * temporary folder would be left behind.
  */
-export class Janitor {
+export class OrphanCleanup {
   readonly #child;
   readonly #pids = new Set<number>();
 
   /** @param folder - the folder to delete during cleanup, or undefined to keep the data */
   constructor(folder: string | undefined) {
-    this.#child = spawn('/bin/sh', ['-c', SCRIPT, 'fulcrum-janitor', folder ?? ''], {
+    this.#child = spawn('/bin/sh', ['-c', SCRIPT, 'fulcrum-cleanup', folder ?? ''], {
       detached: true,
       stdio: ['pipe', 'ignore', 'ignore'],
     });

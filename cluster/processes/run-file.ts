@@ -31,8 +31,8 @@ export function processIdentity(pid: number): ProcessIdentity {
 }
 
 export async function writeRunFile(folder: string, run: Omit<RunFile, keyof ProcessIdentity>): Promise<void> {
-  const whole: RunFile = { ...run, ...processIdentity(process.pid) };
-  await writeFileAtomic(join(folder, FILE), `${JSON.stringify(whole, null, 2)}\n`);
+  const contents: RunFile = { ...run, ...processIdentity(process.pid) };
+  await writeFileAtomic(join(folder, FILE), `${JSON.stringify(contents, null, 2)}\n`);
 }
 
 export async function removeRunFile(folder: string): Promise<void> {

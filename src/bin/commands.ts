@@ -12,9 +12,10 @@ export const COMMANDS: readonly ListedCommand[] = [
   ...group('Read and write keys:', [
     ['put [options] <key> [value]', 'store a value under a key', () => import('./commands/put.js')],
     ['get [options] <key>', "print a key's value", () => import('./commands/get.js')],
-    ['del [options] <key>', 'delete a key, if it exists', () => import('./commands/del.js')],
+    ['del [options] [key]', 'delete a key, or all keys with a prefix', () => import('./commands/del.js')],
     ['increment [options] <key> [by]', 'add to a counter', () => import('./commands/increment.js')],
     ['scan [options] [prefix]', 'list keys and values in key order', () => import('./commands/scan.js')],
+    ['count [options] [prefix]', 'count keys', () => import('./commands/count.js')],
     ['watch [options] [prefix]', 'print changes as they happen', () => import('./commands/watch.js')],
   ]),
   ...group('Monitor a cluster:', [
@@ -44,6 +45,11 @@ export const COMMANDS: readonly ListedCommand[] = [
       () => import('./commands/members/zones.js'),
     ],
     ['policy [options] [policy]', 'show or change the consistency policy', () => import('./commands/policy.js')],
+    [
+      'transactions [options]',
+      'enable transactions after an upgrade',
+      () => import('./commands/members/transactions.js'),
+    ],
   ]),
   ...group('Back up and move data:', [
     [

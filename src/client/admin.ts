@@ -6,13 +6,15 @@ import { checkOptions, type OptionNames } from '../core/option-names.js';
 import type { AcceptedLoss, MemberChange } from '../core/members/rebalance-plan.js';
 import type { Policy } from '../core/policy.js';
 import type { Grants } from '../core/permissions.js';
+import type { UserChange } from '../ports/access.js';
 import type { Clock } from '../ports/clock.js';
-import type { AdminCalls, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
+import type { AdminCalls, NodeReport, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
 import { runMemberChange, type ChangingCluster, type SeenMembers } from './member-change.js';
 import {
   checkAcceptLossSupported,
   checkReplaceable,
+  checkTransactionsSupported,
   latestReport,
   membersOf,
   type Members,
@@ -27,6 +29,9 @@ const STATUS_TIMEOUT_MS = 2_000;
  */
 const STATUS_RETRY_TIMEOUT_MS = 8_000;
 const PAGE_TIMEOUT_MS = 5_000;
+/** How long and how often a change is sent again while nodes refuse it for lack of a quorum. */
+const RETRY_FOR_MS = 5_000;
+const RETRY_PAUSE_MS = 200;
 /** A membership change takes a quorum read and a conditional quorum write. */
 const CHANGE_MEMBERS_TIMEOUT_MS = 15_000;
 /** A change can take long: switching to a stronger policy repairs every key whose replicas differ. */
@@ -74,6 +79,8 @@ export class Admin {
   readonly #open: (address: string) => AdminCalls;
   readonly #clock: Clock;
   readonly #calls = new Map<string, AdminCalls>();
+  /** The report that the last successful status was based on. */
+  #lastSeen: NodeReport | undefined;
   #isClosed = false;
 
   constructor(given: readonly SeedNode[], open: (address: string) => AdminCalls, clock: Clock) {
@@ -83,15 +90,18 @@ export class Admin {
   }
 
   /**
-   * Returns the status of every node in the newest membership configuration.
+   * Returns the status of every node in the newest membership configuration. If none of the configured nodes responds,
+   * the members from the previous status are asked.
    *
    * @throws UNAVAILABLE if no node responds within 10 s.
    * @throws UNAUTHENTICATED or PERMISSION_DENIED if the caller is not an administrator.
    */
   async status(): Promise<readonly NodeStatus[]> {
-    const asked = await this.#querySeeds();
+    let asked = await this.#querySeeds();
+    if (latestReport(asked) === undefined) asked = [...asked, ...(await this.#queryLastSeen())];
     const known = latestReport(asked);
     if (known === undefined) throw asked.map(({ problem }) => problem).find(isAccessDenied) ?? noNodeReachable(asked);
+    this.#lastSeen = known;
     return Promise.all(
       known.nodes.map(async ({ id, address }) => {
         const given = asked.find((one) => one.report?.node === id || one.id === id);
@@ -152,6 +162,19 @@ export class Admin {
     return runMemberChange(cluster, change, timeoutMs, onProgress);
   }
 
+  /**
+   * Enables transactions in a cluster that was upgraded from a release without them. This cannot be undone, and older
+   * releases can no longer run the cluster's nodes. Older SDKs keep working. Repeating the call has no effect.
+   *
+   * @throws INVALID_ARGUMENT if a member is down or runs an older release.
+   */
+  async enableTransactions(): Promise<void> {
+    const { members, latest } = await this.#members();
+    if (latest.transactions === 'enabled') return;
+    checkTransactionsSupported(members);
+    await this.#onAnyNode((node) => node.changeMembers({ kind: 'enable-transactions' }, CHANGE_MEMBERS_TIMEOUT_MS));
+  }
+
   /** Call this before wiping a node's disk. Rejects with UNAVAILABLE if some keys have no majority without the node. */
   async checkReplaceable(id: string): Promise<void> {
     checkReplaceable(id, await this.status());
@@ -183,22 +206,22 @@ export class Admin {
   async addUser(name: string, rights: Partial<Grants>): Promise<string> {
     checkOptions('addUser', rights, RIGHTS);
     const { read = [], write = [], admin = [] } = rights;
-    return (await this.#ready()).changeUser({ action: 'add', name, grants: { read, write, admin } }, PAGE_TIMEOUT_MS);
+    return this.#changeUser({ action: 'add', name, grants: { read, write, admin } });
   }
 
   /** Removes a user and closes its streams. After the last user is removed, only root has access: see `openToAll`. */
   async removeUser(name: string): Promise<void> {
-    await (await this.#ready()).changeUser({ action: 'remove', name }, PAGE_TIMEOUT_MS);
+    await this.#changeUser({ action: 'remove', name });
   }
 
   /** Revokes a user's token and returns a new one. */
   async rotateUser(name: string): Promise<string> {
-    return (await this.#ready()).changeUser({ action: 'rotate', name }, PAGE_TIMEOUT_MS);
+    return this.#changeUser({ action: 'rotate', name });
   }
 
   /** Turns user authentication off. Rejects with INVALID_ARGUMENT if any user still exists. */
   async openToAll(): Promise<void> {
-    await (await this.#ready()).changeUser({ action: 'open' }, PAGE_TIMEOUT_MS);
+    await this.#changeUser({ action: 'open' });
   }
 
   /** Closes the connections. A pending `changeMembers` call rejects with ABORTED, but the change continues. */
@@ -206,6 +229,30 @@ export class Admin {
     this.#isClosed = true;
     for (const calls of this.#calls.values()) calls.close();
     this.#calls.clear();
+  }
+
+  #changeUser(change: UserChange): Promise<string> {
+    return this.#onAnyNode((node) => node.changeUser(change, PAGE_TIMEOUT_MS));
+  }
+
+  /** Sends a change to one node after another, as long as it fails temporarily and certainly had no effect. */
+  async #onAnyNode<T>(send: (node: AdminCalls) => Promise<T>): Promise<T> {
+    const nodes = (await this.status()).filter(({ report }) => report !== undefined);
+    const first = Math.max(
+      0,
+      nodes.findIndex(({ report }) => report?.ready === true),
+    );
+    const endMs = this.#clock.monotonicMs() + RETRY_FOR_MS;
+    for (let at = first; ; at += 1) {
+      try {
+        return await send(this.#callsTo(nodes[at % nodes.length]!.address));
+      } catch (error) {
+        const mayRetry = error instanceof FulcrumError && error.definite && error.retryable;
+        if (!mayRetry || this.#clock.monotonicMs() >= endMs) throw error;
+        await new Promise<void>((resolve) => this.#clock.setTimer(RETRY_PAUSE_MS, resolve));
+        if (this.#isClosed) throw error;
+      }
+    }
   }
 
   async #members(): Promise<SeenMembers> {
@@ -253,6 +300,14 @@ export class Admin {
         node.problem?.code === 'TIMEOUT' ? this.#queryStatus(node, STATUS_RETRY_TIMEOUT_MS) : node,
       ),
     );
+  }
+
+  /** Asks the members that are not seeds. Another cluster may use one of their addresses by now. */
+  async #queryLastSeen(): Promise<readonly NodeStatus[]> {
+    const { cluster, nodes = [] } = this.#lastSeen ?? {};
+    const others = nodes.filter(({ address }) => this.#given.every((seed) => seed.address !== address));
+    const asked = await Promise.all(others.map((node) => this.#queryStatus(node)));
+    return asked.filter(({ report }) => report === undefined || report.cluster === cluster);
   }
 
   async #queryStatus({ id, address }: NodeAddress, timeoutMs = STATUS_TIMEOUT_MS): Promise<NodeStatus> {

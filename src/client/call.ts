@@ -4,7 +4,7 @@ import { OPERATION_LIFETIME_MS } from '../core/defaults.js';
 import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
-import type { Reply, Request } from '../core/request.js';
+import type { ErrorReply, Reply, Request } from '../core/request.js';
 import type { PipeRequest } from '../ports/pipe.js';
 import type { ClusterClock } from './cluster-clock.js';
 import { ListEntry } from './timer-wheel.js';
@@ -12,6 +12,7 @@ import type { CircuitBreaker, Lease } from './resilience/circuit-breaker.js';
 import type { CallObserver } from './telemetry.js';
 import type { TrafficClass } from './resilience/fair-queue.js';
 import type { LoadScore } from './resilience/load-score.js';
+import { incrementUnsupported, scanUnsupported } from '../core/refusals.js';
 
 /**
  * The life cycle of a call.
@@ -42,6 +43,8 @@ export interface AttemptChannel {
   readonly coordinatesScans: boolean;
   /** False if the node runs a release without increments. */
   readonly supportsIncrements: boolean;
+  /** False if the node runs a release without transactions. */
+  readonly supportsTransactions: boolean;
   /** False if the node runs a release without reservations, or is another kind of database. */
   readonly keepsReservations: boolean;
   /** Whether the node accepts `isRetry` on a request. */
@@ -108,7 +111,7 @@ export abstract class Call extends ListEntry {
   wasPaced = false;
   /** True if the call belongs to a batch that has already started, such as a later key of `getMany`. */
   continuesBatch = false;
-  /** Whether the call had to wait in the client's queue before it was sent. */
+  /** Whether the call had to wait in the client's queue, or for a circuit breaker, before it was sent. */
   wasQueued = false;
   /** Calls in flight when this one was admitted, including itself. */
   concurrency = 0;
@@ -153,9 +156,19 @@ export abstract class Call extends ListEntry {
     return false;
   }
 
-  /** Whether the call is a read that acquires or releases a reservation. The key's owner may delay its reply. */
-  get isReserving(): boolean {
+  /** Whether the key's primary serves the call, and may delay its reply for a reservation or a transaction's lock. */
+  get waitsAtPrimary(): boolean {
     return false;
+  }
+
+  /** The number of keys for which the client's rate limit charges. */
+  get keyCount(): number {
+    return 1;
+  }
+
+  /** The key that the `onCall` hook receives. */
+  get reportedKey(): string {
+    return this.key;
   }
 
   /** Null unless the call requests a page of a scan. */
@@ -166,6 +179,26 @@ export abstract class Call extends ListEntry {
   /** Whether the node understands this call's request. */
   isSupportedBy(_channel: AttemptChannel): boolean {
     return true;
+  }
+
+  /** Returns the refusal for a node that does not understand the request. */
+  unsupported(): ErrorReply {
+    return this.mutates ? incrementUnsupported() : scanUnsupported();
+  }
+
+  /** Whether the call is a write that requires its key to have no value. */
+  get expectsAbsent(): boolean {
+    return false;
+  }
+
+  /** Returns the key that a CONDITION_FAILED reply is about. */
+  failedKey(_reply: ErrorReply): string | undefined {
+    return this.key;
+  }
+
+  /** The call with which the application learns an unknown outcome, if not `resolve`. */
+  get resolveCall(): string | undefined {
+    return undefined;
   }
 
   /** Describes the call in messages, for example `put of "greeting"`. */
@@ -217,6 +250,8 @@ export class Attempt implements PipeRequest {
   lease: Lease | null = null;
   /** True if the attempt was sent while another attempt of the call was in flight. */
   isHedge = false;
+  /** True once the attempt was answered or its connection was lost. */
+  hasEnded = false;
 
   constructor(
     readonly call: Call,
@@ -236,6 +271,13 @@ export function isPending(attempt: Attempt): boolean {
 /** Returns whether any attempt of the call is pending. */
 export function hasPendingAttempt(call: Call): boolean {
   for (let attempt = call.last; attempt !== null; attempt = attempt.previous) if (isPending(attempt)) return true;
+  return false;
+}
+
+/** Returns whether an attempt that has timed out may still be answered, because its node is responsive. */
+export function mayAnswerLate(call: Call): boolean {
+  for (let attempt = call.last; attempt !== null; attempt = attempt.previous)
+    if (!attempt.hasEnded && !attempt.channel.isSilent) return true;
   return false;
 }
 

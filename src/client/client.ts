@@ -7,7 +7,7 @@ import type { ValueCodec } from '../ports/value-codec.js';
 import type { CallTap } from './calls/dispatch.js';
 import type { Settings } from './calls/settings.js';
 import { SESSION, type SessionOptions } from './calls/options.js';
-import { KeyCalls } from './key-calls.js';
+import { TransactionCalls } from './transaction/transaction-calls.js';
 import { Engine, type EngineDeps } from './calls/engine.js';
 import { listKeys, type ListKeysOptions } from './scan/key-pages.js';
 import type { ClientListener } from './events.js';
@@ -24,13 +24,24 @@ import type { LockOptions } from './lock/lock.js';
 import { lockCalls } from './lock/lock-calls.js';
 import { Locks } from './lock/locks.js';
 import { Scanner } from './scan/scan.js';
-import { PAGE, SCAN, type Page, type PageOptions, type ScanItem, type ScanOptions } from './scan/scan-options.js';
+import {
+  COUNT,
+  PAGE,
+  SCAN,
+  type CountOptions,
+  type KeysPage,
+  type Page,
+  type PageArguments,
+  type ScanItem,
+  type ScanArguments,
+} from './scan/scan-options.js';
 import type { Watcher } from './watch/watcher.js';
 import { cacheInvalidator } from './watch/cache-invalidation.js';
 import type { KeyListener } from './watch/key-listener.js';
 import { Watches } from './watch/watches.js';
 import type { WatchOptions } from './watch/watch-options.js';
 import type { Warn } from '../core/warnings.js';
+import { deletePrefix, type DeletePrefixOptions, type DeletePrefixResult } from './scan/delete-prefix.js';
 
 const ANY_LEVEL = {};
 
@@ -51,7 +62,7 @@ export interface ClientDeps extends Omit<EngineDeps, 'client'> {
  * OUTCOME_UNKNOWN, use {@link Client.resolve}. Calls are retried within their timeout under the same operation ID, so a
  * write takes effect at most once.
  */
-export class Client extends KeyCalls {
+export class Client extends TransactionCalls {
   readonly #settings: Settings;
   readonly #engine: Engine;
   readonly #deps: ClientDeps;
@@ -139,7 +150,7 @@ export class Client extends KeyCalls {
    * @example
    * for await (const { key, value } of client.scan({ prefix: 'user/' })) console.log(key, value);
    */
-  scan<T = unknown>(options: ScanOptions = {}): AsyncGenerator<ScanItem<T>, void, undefined> {
+  scan<T = unknown>(options: ScanArguments = {}): AsyncGenerator<ScanItem<T>, void, undefined> {
     checkOptions('scan', options, SCAN, this.dispatch.warn);
     return this.#scanner.scan(options) as AsyncGenerator<ScanItem<T>, void, undefined>;
   }
@@ -160,13 +171,61 @@ export class Client extends KeyCalls {
    * const { items, pagination } = await client.page({ prefix: 'user/', limit: 20 });
    * if (pagination.hasMore) await client.page({ prefix: 'user/', limit: 20, cursor: pagination.nextCursor });
    */
-  async page<T = unknown>(options: PageOptions = {}): Promise<Page<T>> {
+  async page<T = unknown>(options: PageArguments = {}): Promise<Page<T>> {
     checkOptions('page', options, PAGE, this.dispatch.warn);
     return this.#scanner.page(options) as Promise<Page<T>>;
   }
 
   /**
-   * Streams changes from now on, or from the `cursor` of an earlier change, which may come from another process.
+   * Like {@link scan}, but yields only the keys. Values are not transferred; docs/scans.md lists the exceptions.
+   *
+   * @example
+   * for await (const key of client.scanKeys({ prefix: 'user/' })) console.log(key);
+   */
+  scanKeys(options: ScanArguments = {}): AsyncGenerator<string, void, undefined> {
+    checkOptions('scanKeys', options, SCAN, this.dispatch.warn);
+    return this.#scanner.scanKeys(options);
+  }
+
+  /**
+   * Like {@link page}, but returns only the keys. The two methods accept each other's cursors.
+   *
+   * @example
+   * const { keys, pagination } = await client.pageKeys({ prefix: 'user/', limit: 20 });
+   */
+  async pageKeys(options: PageArguments = {}): Promise<KeysPage> {
+    checkOptions('pageKeys', options, PAGE, this.dispatch.warn);
+    return this.#scanner.pageKeys(options);
+  }
+
+  /**
+   * Counts the keys in a range by listing them, so the time grows with their number. The guarantees and errors are
+   * those of {@link scan}: the count is not a snapshot.
+   *
+   * @example
+   * const users = await client.count({ prefix: 'user/' });
+   */
+  async count(options: CountOptions = {}): Promise<number> {
+    checkOptions('count', options, COUNT, this.dispatch.warn);
+    return this.#scanner.count(options);
+  }
+
+  /**
+   * Deletes the keys with a prefix, in batches. This is not atomic: keys that are written meanwhile may remain, and a
+   * failure leaves the earlier keys deleted. Repeat the call to finish.
+   *
+   * @throws INVALID_ARGUMENT if the prefix is empty and `all` is not true. The errors of {@link scan} and `delete` also
+   * apply; `error.definite` is true only if nothing was deleted.
+   * @example
+   * const { deleted } = await client.deletePrefix('session/', { onProgress: console.log });
+   */
+  deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
+    return deletePrefix(this, prefix, options);
+  }
+
+  /**
+   * Streams the changes of a range or of one `key`, from now on or from the `cursor` of an earlier change, which may
+   * come from another process.
    *
    * The latest state of every changed key is delivered, including deletions and expiry, and the versions of a key
    * arrive in order. Intermediate versions may be skipped, and a version may be repeated. The watch starts immediately;
@@ -231,10 +290,12 @@ export class Client extends KeyCalls {
   }
 
   /**
-   * Internal, for `recordHistory`: returns versions of `update` and `lock` that report each underlying read and write
+   * Internal, for `recordHistory`: returns versions of `update`, `lock` and transactions that report each request
    * to `tap`. They share this client's connections and stop when it closes.
    */
-  withTap(tap: CallTap): Pick<Client, 'update' | 'lock'> {
+  withTap(
+    tap: CallTap,
+  ): Pick<Client, 'update' | 'lock' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'> {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
     client.dispatch.cache = this.nearCache;
     client.dispatch.tap = tap;
@@ -294,7 +355,11 @@ export class Client extends KeyCalls {
   /** Frees locks, waits for calls in flight, then closes the connections. Later calls fail with UNAVAILABLE. */
   close(): Promise<void> {
     for (const client of [this, ...this.#tapped]) client.#watches.close();
-    const cleanup = [this, ...this.#tapped].flatMap((client) => [...client.#locks.close(), ...client.updater.close()]);
+    const cleanup = [this, ...this.#tapped].flatMap((client) => [
+      ...client.#locks.close(),
+      ...client.updater.close(),
+      ...client.transactionRunner.close(),
+    ]);
     return cleanup.length === 0 ? this.#engine.close() : Promise.allSettled(cleanup).then(() => this.#engine.close());
   }
 

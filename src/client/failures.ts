@@ -10,7 +10,7 @@ import {
 } from '../core/errors.js';
 import { causeOnly, withoutNestedClaim } from '../core/nested-failure.js';
 import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
-import { incrementUnsupported, scanUnsupported } from '../core/refusals.js';
+import type { ErrorReply } from '../core/request.js';
 
 /** The fields of a call that determine its error. */
 interface CallSummary {
@@ -20,7 +20,13 @@ interface CallSummary {
   readonly isNamed: boolean;
   /** The number of attempts that may have been applied: they were sent, and no node confirmed rejecting them. */
   readonly unresolved: number;
+  /** The call with which the application learns an unknown outcome, if not `resolve`. */
+  readonly resolveCall?: string | undefined;
 }
+
+const RESOLVE_CALL = 'client.resolve(key, error.operation)';
+/** A node's advice after an unknown outcome, which suits only single keys. */
+const NODE_REMEDY = /\. Retry with the same operation id.*$/;
 
 /**
  * Error codes that are the final outcome of an operation. Replicas remember the outcomes of a key's recent operations
@@ -54,8 +60,9 @@ export function outcomeOf(call: CallSummary, failure: FulcrumError): FulcrumErro
   const message =
     `the outcome of the ${call.title} is unknown: ${why}. It may have been applied, or may still be; ` +
     (call.isNamed
-      ? 'send it again with the same opId, which applies it at most once'
-      : 'call client.resolve(key, error.operation) before you decide to send it again');
+      ? 'send it again with the same opId, which applies it at most once' +
+        (call.resolveCall === undefined ? '' : `, or call ${call.resolveCall}`)
+      : `call ${call.resolveCall ?? RESOLVE_CALL} before you decide to send it again`);
   return new FulcrumError(
     { code: 'OUTCOME_UNKNOWN', message, definite: false, missing: failure.missing, retryable: call.isNamed },
     { cause: failure },
@@ -75,8 +82,10 @@ function asDefinite(failure: FulcrumError): FulcrumError {
  * Adapts a node's OUTCOME_UNKNOWN for the caller. The client's own retries reuse the operation ID and are always safe,
  * but the caller may retry only a write that has an idempotency key.
  */
-function reportedUnknown({ isNamed }: CallSummary, failure: FulcrumError): FulcrumError {
-  const message = withoutNestedClaim(failure.message);
+function reportedUnknown({ isNamed, resolveCall }: CallSummary, failure: FulcrumError): FulcrumError {
+  const reported = withoutNestedClaim(failure.message);
+  const remedy = `${isNamed ? 'Send it again with the same opId, or call' : 'Call'} ${resolveCall} to find out`;
+  const message = resolveCall === undefined ? reported : `${reported.replace(NODE_REMEDY, '')}. ${remedy}`;
   if (failure.retryable === isNamed && message === failure.message) return failure;
   return new FulcrumError({ ...failure.toJSON(), message, retryable: isNamed }, { cause: failure.cause });
 }
@@ -119,8 +128,8 @@ export function unreached(message: string, cause: Error | undefined): FulcrumErr
 }
 
 /** Returns the error for a scan or an increment that only an older node could receive. */
-export function unsupported(call: CallSummary): FulcrumError {
-  return outcomeOf(call, new FulcrumError((call.mutates ? incrementUnsupported() : scanUnsupported()).error));
+export function unsupported(call: CallSummary & { unsupported(): ErrorReply }): FulcrumError {
+  return outcomeOf(call, new FulcrumError(call.unsupported().error));
 }
 
 export function wrongAnswer(call: CallSummary, node: string, kind: string): FulcrumError {
@@ -200,7 +209,7 @@ export function aborted(call: CallSummary, reason: unknown): FulcrumError {
   const definite = !call.mutates || call.unresolved === 0;
   const outcome = definite
     ? 'Nothing was changed'
-    : 'It was sent and may have been applied, or may still be; call client.resolve(key, error.operation) to find out';
+    : `It was sent and may have been applied, or may still be; call ${call.resolveCall ?? RESOLVE_CALL} to find out`;
   const message = `the ${call.title} was aborted by its caller. ${outcome}`;
   return new FulcrumError({ code: 'ABORTED', message, definite, retryable: false }, { cause: reason });
 }

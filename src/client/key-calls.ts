@@ -1,7 +1,7 @@
 /** The client's read and write methods, for single keys and batches. */
 import { checkOptions } from '../core/option-names.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
-import { getMany, putMany, type Entry } from './calls/batch.js';
+import { deleteMany, getMany, putMany, type Entry } from './calls/batch.js';
 import type { Waiter } from './calls/calls.js';
 import { Dispatch } from './calls/dispatch.js';
 import type { Engine } from './calls/engine.js';
@@ -20,11 +20,19 @@ import {
   type PutManyOptions,
   type PutOptions,
   type UpdateOptions,
+  type ReadOptions,
 } from './calls/options.js';
 import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
 import { checkKey, type Settings } from './calls/settings.js';
 import { UNCONDITIONAL, expectationOf, optionalExpectation } from './calls/writes.js';
-import type { GetResult, IncrementResult, MutateResult } from './results.js';
+import type {
+  GetResult,
+  IncrementResult,
+  MutateResult,
+  ConditionalReadResult,
+  OrPlain,
+  ReadResult,
+} from './results.js';
 import { resolveOpId } from './update/idempotent-update.js';
 import type { UpdateContext } from './update/key-requests.js';
 import type { Change, UpdateResult } from './update/types.js';
@@ -35,6 +43,8 @@ import { Incrementer } from './increment/incrementer.js';
 
 const NO_OPTIONS: GetOptions = Object.freeze({});
 
+export type KeyCallsDeps = Omit<UpdateContext, 'dispatch' | 'contention'> & { readonly warn?: Warn };
+
 export abstract class KeyCalls {
   protected readonly dispatch: Dispatch;
   readonly #engine: Engine;
@@ -42,11 +52,7 @@ export abstract class KeyCalls {
   protected readonly incrementer: Incrementer;
   readonly #seal: CursorSigner;
 
-  protected constructor(
-    settings: Settings,
-    engine: Engine,
-    deps: Omit<UpdateContext, 'dispatch' | 'contention'> & { readonly warn?: Warn },
-  ) {
+  protected constructor(settings: Settings, engine: Engine, deps: KeyCallsDeps) {
     this.#engine = engine;
     this.dispatch = new Dispatch(settings, engine, deps.codec, deps.warn);
     this.updater = new Updater(settings, { ...deps, dispatch: this.dispatch });
@@ -63,7 +69,18 @@ export abstract class KeyCalls {
    * @example
    * const { found, value, version } = await client.get<{ name: string }>('user/1', { level: 'QUORUM' });
    */
-  get<T = unknown>(key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult<T>> {
+  get<T = unknown, Known extends string = ''>(
+    key: string,
+    options?: ReadOptions<never>,
+  ): Promise<ReadResult<T> | OrPlain<GetResult<T>, Known>>;
+  /** With `knownVersion`, a result has a value only if `found` is true and `unchanged` is false. */
+  get<T = unknown, Known extends string = ''>(
+    key: string,
+    options?: GetOptions,
+  ): Promise<ConditionalReadResult<T> | OrPlain<GetResult<T>, Known>>;
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
+  get<T = unknown, _Known extends string = ''>(key: string, options?: GetOptions): Promise<GetResult<T>>;
+  get<T>(key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
       checkOptions('get', options, GET, this.dispatch.warn);
       const waiter = { resolve, reject } as Waiter<GetResult>;
@@ -183,10 +200,21 @@ export abstract class KeyCalls {
    * const entries = await client.getMany(['user/1', 'user/2']);
    * for (const entry of entries) console.log(entry.key, entry.ok ? entry.result.value : entry.error.code);
    */
-  async getMany<T = unknown>(
+  getMany<T = unknown, Known extends string = ''>(
     keys: readonly string[],
-    options: GetOptions = NO_OPTIONS,
-  ): Promise<Entry<GetResult<T>>[]> {
+    options?: ReadOptions<never>,
+  ): Promise<Entry<ReadResult<T> | OrPlain<GetResult<T>, Known>>[]>;
+  /** With `knownVersion`, a result has a value only if `found` is true and `unchanged` is false. */
+  getMany<T = unknown, Known extends string = ''>(
+    keys: readonly string[],
+    options?: GetOptions,
+  ): Promise<Entry<ConditionalReadResult<T> | OrPlain<GetResult<T>, Known>>[]>;
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
+  getMany<T = unknown, _Known extends string = ''>(
+    keys: readonly string[],
+    options?: GetOptions,
+  ): Promise<Entry<GetResult<T>>[]>;
+  async getMany<T>(keys: readonly string[], options: GetOptions = NO_OPTIONS): Promise<Entry<GetResult<T>>[]> {
     return (await getMany(this.dispatch, keys, options)) as Entry<GetResult<T>>[];
   }
 
@@ -201,6 +229,18 @@ export abstract class KeyCalls {
    */
   async putMany(entries: readonly PutEntry[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
     return putMany(this.dispatch, entries, options);
+  }
+
+  /**
+   * Deletes several keys independently and in no particular order; this is not a transaction. Returns one entry per
+   * key, like {@link getMany}. Deleting a key that has no value succeeds.
+   *
+   * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
+   * @example
+   * const failed = (await client.deleteMany(['a', 'b'])).filter(({ ok }) => !ok);
+   */
+  async deleteMany(keys: readonly string[], options: CallOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
+    return deleteMany(this.dispatch, keys, options);
   }
 
   /**

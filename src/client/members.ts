@@ -109,6 +109,20 @@ export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: 
   }
 }
 
+/** Throws INVALID_ARGUMENT if a member is too old for transactions, or is down and may return with any release. */
+export function checkTransactionsSupported({ nodes }: Members): void {
+  const problems = nodes
+    .filter(({ wireVersion }) => !supportsFeature('transactions', wireVersion))
+    .map(({ id, state, wireVersion }) =>
+      state === 'down' ? `${id} does not answer` : `${id} uses wire version ${wireVersion}`,
+    );
+  if (problems.length === 0) return;
+  throw invalidArgument(
+    `Transactions need release 0.3.0 or later on every node, but ${problems.join(', ')}. Nothing was changed. ` +
+      'Start or upgrade each such node, without FULCRUM_WIRE_VERSION.',
+  );
+}
+
 /** Throws INVALID_ARGUMENT if the change names a zone and a node is too old for zones. It would ignore the name. */
 export function checkZonesSupported(change: LayoutChange, nodes: readonly NodeStatus[]): void {
   if (change.kind !== 'zones' && (change.kind !== 'add' || change.zone === undefined)) return;

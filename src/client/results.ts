@@ -8,19 +8,40 @@ import { formatVersion } from '../core/register/version.js';
 import type { ValueCodec } from '../ports/value-codec.js';
 import { callerError } from '../core/refusals.js';
 
-export interface GetResult<T = unknown> {
+// `Found` appears only as the checked type of conditional types, which TypeScript compares bivariantly. A plain
+// GetResult<T> therefore stays assignable to a variable that was initialized by `get`, as released programs require.
+/** The result of a read. {@link ReadResult} is the form in which `found` narrows the other fields. */
+export interface GetResult<T = unknown, Found extends boolean = boolean> {
   readonly key: string;
-  readonly found: boolean;
+  readonly found: Found extends true ? true : false;
   /** A private copy of the value. Undefined if the key has no value or `unchanged` is true. */
-  readonly value: T | undefined;
+  readonly value: Found extends true ? T : T | undefined;
   /** An opaque version. Undefined if the key never had a value; a deleted key has the version of its deletion. */
-  readonly version: string | undefined;
+  readonly version: Found extends true ? string : string | undefined;
   /** True if the version equals `knownVersion`, in which case the value was not transferred. */
   readonly unchanged: boolean;
   /** The expiry time in Unix milliseconds on the cluster's clock. Undefined if there is no TTL or no value. */
   readonly expiresAtMs: number | undefined;
   readonly receipt: Receipt;
 }
+
+/** The result of a read without `knownVersion`. If `found` is true, `value` and `version` are defined. */
+export type ReadResult<T = unknown> = GetResult<T, true> | GetResult<T, false>;
+
+/** The result of a read that may have a `knownVersion`. `value` is defined if `found` is true and `unchanged` is false. */
+export type ConditionalReadResult<T = unknown> =
+  | (GetResult<T, true> & { readonly unchanged: false })
+  | (GetResult<T> & { readonly found: true; readonly unchanged: true; readonly version: string })
+  | GetResult<T, false>;
+
+/**
+ * Widens a read method's result to `Plain`, unless the method's type parameter `Known` has its default, ''. TypeScript
+ * checks a mock against the constraint of `Known`, so a mock may return any plain result.
+ *
+ * All read methods have the same type parameters, and only the client's are overloaded. Otherwise TypeScript would
+ * refuse calls on a union, such as `(client.nearCache ?? client).get(key)`.
+ */
+export type OrPlain<Plain, Known extends string> = { readonly '': never; readonly [version: string]: Plain }[Known];
 
 /** The result of a put or a delete. */
 export interface MutateResult {
@@ -33,10 +54,7 @@ export interface MutateResult {
 }
 
 export interface IncrementResult extends Omit<MutateResult, 'existed'> {
-  /**
-   * The value right after this increment, also if the call repeats an `opId`. NaN only for a repeated `opId` whose value
-   * a node older than 0.3.0 did not record (docs/counters.md).
-   */
+  /** The value right after this increment, also if the call repeats an `opId`. */
   readonly value: number;
 }
 
@@ -86,22 +104,25 @@ export function toMutateResult(key: string, reply: MutateReply): MutateResult {
 }
 
 /** Converts a final error reply. For CONDITION_FAILED, adds the key's current version and the receipt. */
-export function toAnswerError(reply: ErrorReply): FulcrumError {
+export function toAnswerError(reply: ErrorReply, key?: string, expectsAbsent = false): FulcrumError {
   const { version, existed, receipt, serverMicros = 0 } = reply;
-  const error = callerError(reply);
-  if (error.code !== 'CONDITION_FAILED' || version === undefined) return new FulcrumError(error);
+  const error = callerError(reply, expectsAbsent ? key : undefined);
+  if (error.code !== 'CONDITION_FAILED') return new FulcrumError(error);
+  if (version === undefined)
+    return new FulcrumError({ ...error, receipt: receipt && toReceipt(receipt, undefined, serverMicros) });
   const text = version.time === 0 ? undefined : formatVersion(version);
   const currentVersion = existed === false || text === undefined ? 'absent' : text;
   return new FulcrumError({
     ...error,
     message: `${error.message} (current version: ${currentVersion})`,
+    key,
     currentVersion,
     receipt: receipt === undefined ? undefined : toReceipt(receipt, text, serverMicros),
   });
 }
 
 /** Copies the fields one by one, because this runs for every reply and a spread is several times slower. */
-function toReceipt(shape: ReceiptShape, version: string | undefined, serverMicros: number): Receipt {
+export function toReceipt(shape: ReceiptShape, version: string | undefined, serverMicros: number): Receipt {
   const receipt = {
     operation: shape.operation,
     level: shape.level,

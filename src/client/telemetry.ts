@@ -7,7 +7,10 @@ export type Attributes = Readonly<Record<string, string | number | boolean>>;
 export interface CallStart {
   /** The span name, such as `fulcrum get` or `fulcrum compare-and-set`. */
   readonly name: string;
-  /** The key, or an empty string for a key listing. It is not an attribute, because of its high cardinality. */
+  /**
+   * The key, the lowest key of a transaction, or an empty string for a key listing. It is not an attribute, because of
+   * its high cardinality.
+   */
   readonly key: string;
   /** `db.system.name`, `db.namespace` (the cluster's name), `db.operation.name` and, if any, `fulcrum.level`. */
   readonly attributes: Attributes;

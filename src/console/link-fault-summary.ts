@@ -44,8 +44,8 @@ export class LinkFaultSummary {
    */
   apart(drawn: readonly string[]): readonly string[] {
     if (this.sides.length < 2) return [];
-    const isWhole = this.sides.every((side) => new Set(side.map((node) => drawn.includes(node))).size === 1);
-    if (isWhole && drawn.length > 0 && drawn.length < this.nodes.length) return drawn;
+    const keepsSidesIntact = this.sides.every((side) => new Set(side.map((node) => drawn.includes(node))).size === 1);
+    if (keepsSidesIntact && drawn.length > 0 && drawn.length < this.nodes.length) return drawn;
     const max = Math.max(...this.sides.map((side) => side.length));
     const rest = this.sides.findLast((side) => side.length === max);
     return this.sides.filter((side) => side !== rest).flat();

@@ -86,6 +86,8 @@ export interface ErrorDetails {
    * Equals `opId` if the call had one. Set by the client.
    */
   readonly operation?: string | undefined;
+  /** For CONDITION_FAILED: the key whose condition or check failed, if it is known. Set by the client. */
+  readonly key?: string | undefined;
   /** For INVALID_ARGUMENT: the value's schema validation errors. Set by the client. */
   readonly issues?: readonly ValueIssue[] | undefined;
 }
@@ -103,6 +105,7 @@ export class FulcrumError extends Error implements ErrorDetails {
   readonly currentVersion: string | undefined;
   readonly receipt: Receipt | undefined;
   readonly operation: string | undefined;
+  readonly key?: string | undefined;
   readonly issues: readonly ValueIssue[] | undefined;
 
   constructor(details: ErrorDetails, options?: { cause?: unknown }) {
@@ -118,12 +121,13 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.currentVersion = details.currentVersion;
     this.receipt = details.receipt;
     this.operation = details.operation;
+    this.key = details.key;
     this.issues = details.issues;
   }
 
   toJSON(): ErrorDetails {
     const { code, message, definite, required, received, missing, retryable, retryAfterMs, floor } = this;
-    const { currentVersion, receipt, operation, issues } = this;
+    const { currentVersion, receipt, operation, key, issues } = this;
     return {
       code,
       message,
@@ -137,6 +141,7 @@ export class FulcrumError extends Error implements ErrorDetails {
       currentVersion,
       receipt,
       operation,
+      key,
       issues,
     };
   }

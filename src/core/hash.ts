@@ -4,22 +4,22 @@ const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
 
 export function hashBytes(bytes: Uint8Array, seed = 0): number {
-  const whole = bytes.length & ~3;
+  const alignedLength = bytes.length & ~3;
   let hash = seed | 0;
-  for (let i = 0; i < whole; i += 4) {
+  for (let i = 0; i < alignedLength; i += 4) {
     hash = mix(hash, bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24));
   }
   let tail = 0;
-  for (let i = bytes.length - 1; i >= whole; i -= 1) tail = (tail << 8) | bytes[i]!;
+  for (let i = bytes.length - 1; i >= alignedLength; i -= 1) tail = (tail << 8) | bytes[i]!;
   return finish(hash ^ scramble(tail), bytes.length);
 }
 
 /** Hashes a string's UTF-16 code units directly, which avoids encoding it. */
 export function hashText(text: string, seed = 0): number {
-  const whole = text.length & ~1;
+  const alignedLength = text.length & ~1;
   let hash = seed | 0;
-  for (let i = 0; i < whole; i += 2) hash = mix(hash, text.charCodeAt(i) | (text.charCodeAt(i + 1) << 16));
-  if (whole < text.length) hash ^= scramble(text.charCodeAt(whole));
+  for (let i = 0; i < alignedLength; i += 2) hash = mix(hash, text.charCodeAt(i) | (text.charCodeAt(i + 1) << 16));
+  if (alignedLength < text.length) hash ^= scramble(text.charCodeAt(alignedLength));
   return finish(hash, text.length * 2);
 }
 

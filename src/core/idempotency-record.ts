@@ -21,7 +21,7 @@ export interface RecordedOutcome {
   readonly applied: boolean;
   /** Whether the key had a value before the write; null if unknown. */
   readonly existed: boolean | null;
-  /** The result of an increment. */
+  /** The result of an increment, or the index of the item whose check failed a transaction. */
   readonly counter?: CounterResult | undefined;
   readonly version: Version;
   /** The consistency guarantee of the original reply. The reply to a retry never reports a stronger one. */
@@ -79,10 +79,20 @@ export function idempotencyKeyProblem(name: string): string | undefined {
 
 /** Builds the conditional put that stores an idempotency record. */
 export function idempotencyRecordPut(claim: IdempotencyRecord, expect: Expectation): Mutation {
-  const value = utf8Of(formatIdempotencyRecord(claim));
+  const value = encodeIdempotencyRecord(claim);
   return { kind: 'put', value, encoding: 'bytes', ttlMs: IDEMPOTENCY_LIFETIME_MS, expect };
 }
 
+export function encodeIdempotencyRecord(claim: IdempotencyRecord): Uint8Array {
+  return utf8Of(formatIdempotencyRecord(claim));
+}
+
+/** Returns undefined if the value is not a valid idempotency record. */
+export function decodeIdempotencyRecord(value: Uint8Array): IdempotencyRecord | undefined {
+  return parseIdempotencyRecord(decoder.decode(value));
+}
+
+const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 const allocateBytes = slabAllocator(SHARED_STATE_BYTES_MAX);
 

@@ -16,9 +16,14 @@ export function keyProblem(key: unknown): string | undefined {
 /** The MessagePack header of a large string, which does not count towards the value size limit. */
 const MSGPACK_HEADER_BYTES = 5;
 
+/** Returns the size of a value as the limits count it. */
+export function countedBytes({ length }: { readonly length: number }, encoding: ValueEncoding): number {
+  return encoding === 'bytes' ? length : Math.max(0, length - MSGPACK_HEADER_BYTES);
+}
+
 /** Returns an error message if the value exceeds 1 MiB, not counting the encoding header. */
-export function valueProblem({ length }: { readonly length: number }, encoding: ValueEncoding): string | undefined {
-  const bytes = encoding === 'bytes' ? length : length - MSGPACK_HEADER_BYTES;
+export function valueProblem(value: { readonly length: number }, encoding: ValueEncoding): string | undefined {
+  const bytes = countedBytes(value, encoding);
   if (bytes <= VALUE_BYTES_MAX) return undefined;
   return `a value is at most ${VALUE_BYTES_MAX} bytes; this one is ${bytes}. Split it over several keys`;
 }

@@ -127,6 +127,12 @@ export function late(mayHaveApplied: boolean, shortfall?: Shortfall): ErrorReply
     : timeout('not enough replicas answered', shortfall);
 }
 
+/** Reports a request whose deadline passed while it waited for a transaction's lock. */
+export function stillLocked(mayHaveApplied: boolean): ErrorReply {
+  const why = 'a transaction did not release the key';
+  return mayHaveApplied ? outcomeUnknown(why) : timeout(why);
+}
+
 export function tooOld(floor: number): ErrorReply {
   return never(
     'TOO_OLD',
@@ -274,9 +280,15 @@ export function counterError(failure: CounterFailure): ErrorDetails {
   return never(...COUNTER_PROBLEMS[failure]).error;
 }
 
-/** Returns the error for the caller. Between nodes and the SDK, every refused increment is a failed condition. */
-export function callerError({ error, counter }: ErrorReply): ErrorDetails {
-  return typeof counter === 'string' ? counterError(counter) : error;
+/**
+ * Returns the error for the caller. Between nodes and the SDK, every refused increment is a failed condition, and a
+ * failed condition does not name its key. `absentKey` is the key of a write that required it to have no value.
+ */
+export function callerError({ error, counter, existed }: ErrorReply, absentKey?: string): ErrorDetails {
+  if (typeof counter === 'string') return counterError(counter);
+  if (absentKey === undefined || error.code !== 'CONDITION_FAILED' || existed !== true) return error;
+  const message = `the key ${JSON.stringify(absentKey)} already exists. Nothing was changed; use another key, or update this one`;
+  return { ...error, message };
 }
 
 /** The SDK compares this text exactly before it falls back to compare-and-set, so it must not change. */
@@ -285,6 +297,28 @@ export const INCREMENT_UNSUPPORTED =
 
 export function incrementUnsupported(): ErrorReply {
   return never('UNAVAILABLE', INCREMENT_UNSUPPORTED);
+}
+
+export function transactionsUnsupported(): ErrorReply {
+  return never(
+    'UNAVAILABLE',
+    'this node runs a release without transactions. Nothing was done; upgrade every node, then run "fulcrum transactions --enable"',
+  );
+}
+
+export function transactionsDisabled(): ErrorReply {
+  return never(
+    'UNAVAILABLE',
+    'transactions are not enabled on this cluster, because it has run an older release. Nothing was done; ' +
+      'upgrade every node, then run "fulcrum transactions --enable", which ends rollback',
+  );
+}
+
+/** `received: 0` makes the client fail over immediately. */
+export function transactionsUnconfirmed(): ErrorReply {
+  const message =
+    'no majority of the nodes confirmed that transactions are enabled. Nothing was done; retry, or ask another node';
+  return retryableReply('UNAVAILABLE', message, { received: 0 });
 }
 
 export function notReplica(): ErrorReply {

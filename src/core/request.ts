@@ -8,12 +8,13 @@ import type { SeenState } from './session/seen-state.js';
 import { rangeProblem, type KeyPage, type KeyRange } from './scan/key-range.js';
 import type { Level } from './level.js';
 import { keyProblem, valueProblem } from './limits.js';
-import type { Operation } from './register/operation.js';
+import { payloadBytes, type Operation } from './register/operation.js';
 import type { ReceiptShape } from './receipt.js';
 import type { Reservation } from './reservation.js';
 import type { State, ValueEncoding } from './register/state.js';
 import type { Version } from './register/version.js';
 import type { CounterResult } from './register/counter.js';
+import { transactionProblem } from './transaction-limits.js';
 
 export type Request = GetRequest | MutateRequest | ListRequest | ScanRequest;
 
@@ -43,7 +44,7 @@ export interface GetRequest extends RequestBase {
   /**
    * Include the key's replication metadata in the reply, as well as its value. Only for a node's requests to itself.
    */
-  readonly whole?: true | undefined;
+  readonly fullState?: true | undefined;
 }
 
 export interface MutateRequest extends RequestBase {
@@ -101,6 +102,10 @@ export function isIncrement(request: Request): boolean {
   return request.kind === 'mutate' && request.operation.mutation.kind === 'increment';
 }
 
+export function isTransaction(request: Request): boolean {
+  return request.kind === 'mutate' && request.operation.mutation.kind === 'transaction';
+}
+
 /** Adds the result of an increment, if there is one, to a reply or an outcome. */
 export function withCounter<T extends object>(target: T, counter: CounterResult | undefined): T {
   return counter === undefined ? target : { ...target, counter };
@@ -109,8 +114,7 @@ export function withCounter<T extends object>(target: T, counter: CounterResult 
 /** Returns the approximate size of a request's key and value. */
 export function sizeOf(request: GetRequest | MutateRequest): number {
   if (request.kind === 'get') return request.key.length;
-  const { mutation } = request.operation;
-  return request.key.length + (mutation.kind === 'put' ? mutation.value.length : 0);
+  return request.key.length + payloadBytes(request.operation.mutation);
 }
 
 export type Reply = ValueReply | MutateReply | ListReply | PageReply | ErrorReply;
@@ -129,7 +133,7 @@ export interface ValueReply {
   readonly behind?: true | undefined;
   /** The expiry time on the cluster's clock, if the value has one. */
   readonly expiresAt?: Micros | undefined;
-  /** The full state, if the request set `whole` and the key has a value. */
+  /** The full state, if the request set `fullState` and the key has a value. */
   readonly state?: State | undefined;
   readonly receipt: ReceiptShape;
   readonly serverMicros: number;
@@ -179,7 +183,7 @@ export interface ErrorReply {
   readonly version?: Version | undefined;
   /** CONDITION_FAILED: whether the key has a value. */
   readonly existed?: boolean | undefined;
-  /** The result of an increment. */
+  /** The result of an increment, or the index of the item whose check failed a transaction. */
   readonly counter?: CounterResult | undefined;
   /**
    * For CONDITION_FAILED: reports which replicas were read to check the condition, and with what consistency guarantee.
@@ -202,5 +206,6 @@ export function requestProblem(request: Request): string | undefined {
   const problem = keyProblem(request.key);
   if (problem !== undefined || request.kind === 'get') return problem;
   const { mutation } = request.operation;
+  if (mutation.kind === 'transaction') return transactionProblem(mutation);
   return mutation.kind === 'put' ? valueProblem(mutation.value, mutation.encoding) : undefined;
 }

@@ -14,8 +14,8 @@ interface RecordRead extends Pick<ReplicaRecord, 'accepted' | 'state'> {
 }
 
 /** Returns the full state if it was requested and has a value. */
-function stateIf(whole: true | undefined, value: Uint8Array | null, state: State | null): State | undefined {
-  return whole === true && value !== null ? state! : undefined;
+function stateIf(fullState: true | undefined, value: Uint8Array | null, state: State | null): State | undefined {
+  return fullState === true && value !== null ? state! : undefined;
 }
 
 function expiryIf(value: Uint8Array | null, state: State | null): Micros | undefined {
@@ -24,7 +24,7 @@ function expiryIf(value: Uint8Array | null, state: State | null): Micros | undef
 
 /** Omits the value if the caller has this version, and sets `behind` if the caller's session has seen a newer one. */
 export function valueReply(
-  { known, after, whole }: GetRequest,
+  { known, after, fullState }: GetRequest,
   { accepted, state, expired }: RecordRead,
   receipt: ReceiptShape,
   serverMicros: number,
@@ -41,7 +41,7 @@ export function valueReply(
     unchanged: isKnown ? (value === null ? 'absent' : 'found') : undefined,
     behind: after !== undefined && !satisfiesSession({ accepted, state }, after) ? true : undefined,
     expiresAt: expiryIf(value, state),
-    state: stateIf(whole, value, state),
+    state: stateIf(fullState, value, state),
     receipt,
     serverMicros,
   };

@@ -5,7 +5,7 @@
 
 /** Every handshake uses this version, because the other side's version is not known yet. */
 export const WIRE_VERSION_MIN = 8;
-export const WIRE_VERSION_MAX = 11;
+export const WIRE_VERSION_MAX = 12;
 
 /** The wire version that introduced each feature. */
 const FEATURE_VERSIONS = {
@@ -37,6 +37,8 @@ const FEATURE_VERSIONS = {
   increments: 11,
   /** A client marks a request that repeats a failed one, so that live statistics count each call once. */
   retryFlag: 11,
+  /** A request can be a transaction, a lock or a release, and a state can hold an intent. */
+  transactions: 12,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

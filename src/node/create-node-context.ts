@@ -17,12 +17,14 @@ import { PrepareQuorums } from './requests/prepare-quorums.js';
 import { RequestBatcher } from './requests/request-batch.js';
 import { CallsInProgress, type CoordinatorContext } from './requests/coordinator-context.js';
 import { UncommittedWrites } from './requests/uncommitted-writes.js';
+import { IntentWaits } from './transaction/intent-waits.js';
 
 export function createNodeContext(
   options: NodeOptions,
   heard: PeerWalPositions,
   ring: Ring,
   admission: Admission,
+  recover: IntentWaits['recover'],
 ): CoordinatorContext {
   const { self, clock, random, memory } = options;
   const { policyState, floor, membershipConfig } = memory;
@@ -44,6 +46,7 @@ export function createNodeContext(
     attemptTimeoutMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
     counters: { ownerRounds: 0, slowRounds: 0 },
     uncommitted: new UncommittedWrites(),
+    intents: new IntentWaits(() => context, recover),
     ownerWrites: new RequestBatcher((_, bulk) => new OwnerWriteBatch(context, bulk)),
     firstWrites: new FirstWrites(() => context, admission, options.firstWriteLoadMin),
     timed: () => undefined,

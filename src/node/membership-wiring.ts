@@ -9,6 +9,7 @@ import { MembershipRegister } from './members/membership-register.js';
 import type { NodeOptions } from './node-options.js';
 import type { PeerService } from './peers/peer-service.js';
 import type { BackgroundTasks } from './repair/background-tasks.js';
+import { TransactionGate } from './members/transaction-gate.js';
 
 interface MembershipWiringDeps extends Omit<
   MemberLifecycleDeps,
@@ -17,6 +18,7 @@ interface MembershipWiringDeps extends Omit<
   readonly background: BackgroundTasks;
   /** The cluster's initial configuration. */
   readonly cluster: NodeOptions['cluster'];
+  readonly wireVersion?: NodeOptions['wireVersion'];
   /** Executes a read or write that the node itself issues. */
   readonly execute: Kv['execute'];
   /** Called when the membership configuration changes, and when this node becomes a voter. */
@@ -27,6 +29,7 @@ export interface MembershipComponents {
   readonly members: MemberLifecycle;
   readonly rebalancer: Rebalancer;
   readonly changes: MemberChanges;
+  readonly gate: TransactionGate;
   /** Handlers for peer requests and link events. */
   readonly service: Pick<PeerService, 'members' | 'background'>;
 }
@@ -66,7 +69,8 @@ export function wireMembership(deps: MembershipWiringDeps): MembershipComponents
   return {
     members,
     rebalancer,
-    changes: new MemberChanges({ context, cluster: deps.cluster, members, register }),
+    changes: new MemberChanges({ ...deps, members, register }),
+    gate: new TransactionGate({ context, members, register }),
     service: {
       members,
       background: {

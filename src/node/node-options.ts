@@ -27,6 +27,8 @@ export interface NodeOptions {
   /** Reports the disk use of `store`. */
   readonly diskStats?: () => DiskStats;
   readonly transport: PeerTransport;
+  /** The highest wire version that this node uses. Default: the newest. */
+  readonly wireVersion?: number | undefined;
   readonly log: Log;
   readonly cacheBytesMax: number;
   /** Shrinks the leaf index cache and the limits on requests in flight, for a small container. Default: 1. */

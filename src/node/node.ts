@@ -1,11 +1,11 @@
 /** One cluster node. It admits each request, and then coordinates it or forwards it to a replica of its key. */
 import type { Ballot, Micros } from '../core/register/ballot.js';
-import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_REQUESTS_MAX, TOMBSTONE_GRACE_MS } from '../core/defaults.js';
+import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import { majority, type Level } from '../core/level.js';
 import type { MemberStatus } from '../core/members/member-status.js';
 import type { NodeState, NodeStats } from '../core/live/node-stats.js';
 import type { Layout } from '../core/members/rebalance-plan.js';
-import { lostIn } from '../core/members/membership-config.js';
+import { lostIn, type TransactionStatus } from '../core/members/membership-config.js';
 import { defaultLevel, type PolicyState } from '../core/policy.js';
 import {
   isRangeRequest,
@@ -27,21 +27,22 @@ import { refusedChange } from './repair/policy-change.js';
 import { BackgroundTasks } from './repair/background-tasks.js';
 import { Coordinator } from './requests/coordinator.js';
 import { LocalReadFastPath } from './requests/local-read-fast-path.js';
-import { listLocalConflicts, listLocalKeys } from './requests/local-listing.js';
+import { inspectLocalCopy, listLocalConflicts, listLocalKeys } from './requests/local-listing.js';
 import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
 import { LiveStatsCollector } from './live/live-stats.js';
 import { PeerWalPositions } from './peers/peer-wal-positions.js';
 import { PendingRequest, type RequestOwner } from './requests/pending-request.js';
 import { wireMembership, type MembershipComponents } from './membership-wiring.js';
 import { readBackupRecords } from './repair/backup-reads.js';
-import { refusalOf, SELF, type NodeClock, type Source } from './requests/request-check.js';
+import { helpsToUnlock, refusalOf, SELF, type NodeClock, type Source } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
-import { RequestRouter } from './requests/request-router.js';
+import { RequestRouter } from './request-router.js';
 import { ScanService } from './scan/scan-service.js';
 import { createNodeContext } from './create-node-context.js';
 import * as refusals from '../core/refusals.js';
 import type { NodeOptions } from './node-options.js';
 import { visibleReply } from './requests/increment-support.js';
+import { MarkCall } from './transaction/mark-call.js';
 
 const NO_USER_REGISTRY: UserListVersion = { isKnown: true, epoch: 0, heard: () => undefined };
 
@@ -65,19 +66,20 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #executeInternal: Kv['execute'] = (request, done) => this.#execute(request, done, SELF);
   #users = NO_USER_REGISTRY;
   #stopped: Promise<void> | undefined;
+  /** Once set, the store may close, so even a timer's internal request is refused. */
+  #isDrained = false;
 
   /** Creates the components in dependency order. Later components subscribe to the events of earlier ones. */
   constructor(options: NodeOptions) {
     const { memoryScale = 1 } = options;
-    this.#admission = new Admission(
-      Math.floor(IN_FLIGHT_REQUESTS_MAX * memoryScale),
-      Math.floor(IN_FLIGHT_BYTES_MAX * memoryScale),
-    );
+    this.#admission = Admission.scaled(memoryScale);
     this.#options = options;
     const { self, cluster, store, memory } = options;
     this.#ring = new Ring({ ...(memory.membershipConfig.layout ?? cluster), lost: lostIn(memory.membershipConfig) });
     const heard = new PeerWalPositions(self.node, memory.heard);
-    this.#context = createNodeContext(options, heard, this.#ring, this.#admission);
+    this.#context = createNodeContext(options, heard, this.#ring, this.#admission, (key, { attempt }, done) =>
+      this.#router.transactions.releases.recover(attempt, [key], done),
+    );
     this.live = new LiveStatsCollector({
       cluster: cluster.name ?? '',
       context: this.#context,
@@ -130,7 +132,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     return new RequestRouter({
       context: this.#context,
       coordinator: new Coordinator(this.#context, this.#background.policy, this.#background),
-      members: this.#membership.members,
+      ...this.#membership,
       execute: this.#executeInternal,
       onRead: (pending) => this.live.reading(pending),
       forwardsWrites: this.#options.forwardsWrites !== false,
@@ -200,6 +202,10 @@ export class Node implements Kv, NodeClock, RequestOwner {
   /** Returns the nodes whose data an operator has declared lost. */
   readonly lost = (): readonly string[] => lostIn(this.#membership.members.config);
 
+  get transactionStatus(): TransactionStatus {
+    return this.#membership.gate.status;
+  }
+
   /** Whether this node votes and, if not, why. */
   get memberStatus(): MemberStatus {
     return this.#membership.members.memberStatus;
@@ -253,6 +259,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
         layout: this.layout,
         lost: this.lost(),
         moved: this.#membership.rebalancer.moved,
+        transactions: this.transactionStatus,
       },
       inFlightRequests: this.#admission.requests,
       peers: this.#context.links.stats().map((link) => ({ ...link, ...this.#background.peerStats(link.id) })),
@@ -274,19 +281,16 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   /** Reads full records for a backup. This node must be a replica of the keys. */
-  records(...args: Parameters<AdminService['records']>): void {
+  readonly records: AdminService['records'] = (...args) =>
     readBackupRecords({ execute: this.#executeInternal, ring: this.#ring, scans: this.#scans }, ...args);
-  }
+
+  /** Changes a backup's marks on transaction slots. */
+  readonly marks: AdminService['marks'] = (...args) =>
+    new MarkCall(this.#router.transactions, ...args).start(this.#membership.members.config);
 
   /** Reads this node's copy of a key without contacting or repairing any replica. */
-  inspect(...[key, done]: Parameters<AdminService['inspect']>): void {
-    const { replicas, learners } = this.#ring.arcOf(key);
-    const placement = {
-      voters: replicas.filter((id) => this.#ring.isMember(id)),
-      learners,
-      addresses: this.layout.addresses,
-    };
-    this.#context.replica.durable(key, (record) => done({ ...placement, record }));
+  inspect(...args: Parameters<AdminService['inspect']>): void {
+    inspectLocalCopy(this.#context, this.layout, ...args);
   }
 
   /** Rejects new requests, then waits for in-flight requests and disk writes to finish. */
@@ -303,6 +307,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#router.reservations.clear();
     // A reply can start an internal request, so check again after each wait.
     while (this.#admission.requests > 0) await this.#admission.nextIdle();
+    this.#isDrained = true;
     await new Promise<void>((resolve) => {
       this.#context.replica.whenIdle(resolve);
     });
@@ -316,7 +321,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   #execute(request: Request, done: (reply: Reply) => void, source: Source): void {
     const { origin, connection } = source;
     const { members } = this.#membership;
-    if (this.#stopping && origin !== 'self') done(refusals.stopping());
+    if (origin === 'self' ? this.#isDrained : this.#stopping) done(refusals.stopping());
     else if (!members.votes) {
       const refusal = refusals.notVoting(members.memberStatus.reason);
       if (origin !== 'client' || isRangeRequest(request)) done(refusal);
@@ -348,7 +353,10 @@ export class Node implements Kv, NodeClock, RequestOwner {
     if (problem !== undefined) return this.#refuse(request, problem, source, done);
     const bytes = sizeOf(request);
     const full = this.#admission.take(bytes, connection);
-    if (full !== undefined) return this.#refuse(request, refusals.overloaded(full), source, done);
+    if (full !== undefined) {
+      if (!helpsToUnlock(request)) return this.#refuse(request, refusals.overloaded(full), source, done);
+      this.#admission.force(bytes, connection);
+    }
     const replicas = this.#ring.replicasOf(request.key);
     const startedMs = this.#options.clock.monotonicMs();
     const pending = new PendingRequest(this, request, this.#levelOf(request), replicas, startedMs, done);

@@ -4,7 +4,7 @@ import type { LiveWatcher } from '../core/live/watchers.js';
 import type { Grants } from '../core/permissions.js';
 import type { UserChange } from './access.js';
 import type { Policy } from '../core/policy.js';
-import type { MemberAddress, MemberChange } from '../core/members/rebalance-plan.js';
+import type { MemberAddress, ConfigChange } from '../core/members/rebalance-plan.js';
 import type { Membership } from '../core/ring.js';
 import type { MemberStatus } from '../core/members/member-status.js';
 import type { Conflict } from '../core/repair/conflict-ledger.js';
@@ -13,6 +13,8 @@ import type { ReplicaRecord } from '../core/register/register.js';
 import type { ClusterVersions } from '../core/wire-version.js';
 import type { LocalCopy } from './inspect.js';
 import type { NodeAddress } from './pipe.js';
+import type { TransactionStatus } from '../core/members/membership-config.js';
+import type { MarkReport, MarkRequest } from '../core/transaction/mark-change.js';
 
 /** The node-side implementation of the Admin service. */
 export interface AdminService {
@@ -25,10 +27,12 @@ export interface AdminService {
    * Reads full records for a backup, for as many of `keys` as fit in one message. This node must be a replica of each.
    */
   records(keys: readonly string[], done: RecordsDone): void;
+  /** Changes a backup's marks on transaction slots. */
+  marks(request: MarkRequest, done: (report: MarkReport | Error) => void): void;
   /** Reads this node's copy of a key without contacting or repairing any replica. */
   inspect(key: string, done: (local: LocalCopy) => void): void;
   /** Requests a membership change. Calls `done` when it is accepted or refused, without waiting for the rebalance. */
-  changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void;
+  changeMembers(change: ConfigChange, done: (refused: RefusedChange | undefined) => void): void;
 }
 
 export interface RefusedChange {
@@ -64,8 +68,10 @@ export interface AdminCalls {
   conflicts(after: string, limit: number, timeoutMs: number): Promise<ConflictPage>;
   /** Reads full records for as many of `keys` as fit in one message. The node must be a replica of each. */
   records(keys: readonly string[], timeoutMs: number): Promise<RecordReport>;
+  /** Changes a backup's marks on transaction slots. */
+  marks(request: MarkRequest, timeoutMs: number): Promise<MarkReport>;
   /** Resolves once the change is accepted, without waiting for the rebalance. */
-  changeMembers(change: MemberChange, timeoutMs: number): Promise<void>;
+  changeMembers(change: ConfigChange, timeoutMs: number): Promise<void>;
   users(timeoutMs: number): Promise<UserReport>;
   /** Resolves with the new token after `add` or `rotate`, and otherwise with ''. */
   changeUser(change: UserChange, timeoutMs: number): Promise<string>;
@@ -109,6 +115,8 @@ export interface MemberReport extends MemberStatus, Membership {
   readonly moved: number;
   /** Nodes whose data was declared lost and that have not recovered yet. */
   readonly lost: readonly string[];
+  /** Whether the cluster accepts transactions. Empty on nodes before 0.3.0. */
+  readonly transactions?: TransactionStatus | '' | undefined;
 }
 
 /** A node's reply to a status request. */

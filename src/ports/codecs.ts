@@ -28,11 +28,11 @@ export interface OwnerWriteCodec {
 /**
  * How much of a cached record to copy, since a busy key's operation window is several times the size of its value.
  *
- * - `whole`: a full copy.
+ * - `full`: a full copy.
  * - `windowless`: a copy with an empty window, only for serving reads.
  * - `lent`: no copy. The value and window become invalid as soon as any record changes.
  */
-export type RecordReadMode = 'whole' | 'windowless' | 'lent';
+export type RecordReadMode = 'full' | 'windowless' | 'lent';
 
 /** Encodes records for disk (`encode`, with a checksum) and for the cache (`write`, without one). */
 export interface RecordCodec {

@@ -1,6 +1,6 @@
 /** The data of Admin.Inspect, which reports one node's copy of a key. */
 import type { MemberAddress } from '../core/members/rebalance-plan.js';
-import type { ReportedCopy } from '../core/live/replica-comparison.js';
+import type { ReportedCopy, ReportedLock } from '../core/live/replica-comparison.js';
 import type { ReplicaRecord } from '../core/register/register.js';
 
 /** A key's placement and local record, as the node knows them. */
@@ -17,4 +17,6 @@ export interface InspectReport {
   readonly replicas: readonly { readonly node: string; readonly address: string; readonly isLearner: boolean }[];
   /** Null if the node has no record of the key. */
   readonly copy: ReportedCopy | null;
+  /** Set while a transaction locks the node's copy, even of an absent key. */
+  readonly lock?: ReportedLock | undefined;
 }

@@ -19,6 +19,8 @@ export interface StoreChange {
   readonly record: ReplicaRecord | null;
   /** True if the key has a value both before and after, so that key listings are unaffected. */
   readonly overwrites?: boolean;
+  /** True if watchers need not hear of the change, such as a transaction's lock. */
+  readonly keepsValue?: boolean;
 }
 
 /**
@@ -101,7 +103,7 @@ export interface RangePage {
 
 export const NO_ENTRIES: RangePage = { entries: [], through: null };
 
-/** An entry of the expiry index. */
+/** An entry of the expiry index. Its time is the state's `sweepAt`, so it also lists the locks of transactions. */
 export interface Expiry {
   readonly key: string;
   readonly expiresAt: Micros;

@@ -6,8 +6,8 @@ import { State } from '../../src/core/register/state.js';
 import type { Version } from '../../src/core/register/version.js';
 import { fc } from '../property-testing.js';
 
-const times = fc.integer({ min: 1, max: BALLOT_TIME_MAX });
-const incarnations = fc
+export const times = fc.integer({ min: 1, max: BALLOT_TIME_MAX });
+export const incarnations = fc
   .bigInt({ min: 0n, max: 0xffff_ffff_ffff_ffffn })
   .map((bits) => bits.toString(16).padStart(16, '0'));
 const subs = fc.integer({ min: 0, max: 0xffff_ffff });
@@ -23,7 +23,7 @@ export const ballots: fc.Arbitrary<Ballot> = fc.record({
   incarnation: incarnations,
   sub: subs,
 });
-const versions: fc.Arbitrary<Version> = fc.record({
+export const versions: fc.Arbitrary<Version> = fc.record({
   time: times,
   incarnation: incarnations,
   sub: subs,

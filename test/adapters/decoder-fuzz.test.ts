@@ -50,7 +50,7 @@ const TARGETS: Record<string, Target> = {
   },
   'protobuf messages': {
     samples: [Buffer.from('0a036b65791202000118ac022501020304', 'hex')],
-    accepts: (input) => messageProblem(input, new Set([1])) === undefined,
+    accepts: (input) => messageProblem(input, new Map([[1, 'string']])) === undefined,
   },
   'scan cursors': {
     samples: [encodeCursor({ level: 'ONE', fingerprint: 7, reverse: false, position: 'user/é' })],

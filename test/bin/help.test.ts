@@ -7,7 +7,7 @@ import { COMMANDS } from '../../src/bin/commands.js';
 import { wholeProgram } from '../../src/bin/program.js';
 
 /** The unbundled CLI, which lets the test observe the modules that are loaded. */
-const WHOLE = fileURLToPath(new URL('../../src/bin/full-cli.js', import.meta.url));
+const FULL_CLI = fileURLToPath(new URL('../../src/bin/full-cli.js', import.meta.url));
 
 /** Preload script that prints, on exit, which of the slow-loading packages were loaded. */
 const AT_EXIT = `import modules from 'node:module';
@@ -16,7 +16,7 @@ const isLoaded = (name) => Object.keys(modules._cache).some((path) => path.inclu
 process.once('exit', () => process.stderr.write(JSON.stringify(heavy.filter(isLoaded))));`;
 
 test('--help loads no networking or storage packages', async (t) => {
-  const watched = ['--import', `data:text/javascript,${encodeURIComponent(AT_EXIT)}`, WHOLE];
+  const watched = ['--import', `data:text/javascript,${encodeURIComponent(AT_EXIT)}`, FULL_CLI];
   const run = promisify(execFile);
   const help = await run(process.execPath, [...watched, '--help']);
   t.regex(help.stdout, /gateway/);

@@ -122,16 +122,16 @@ async function collect(chunks: readonly string[]): Promise<Line[]> {
 
 test('lines split on LF only, regardless of chunk boundaries', async (t) => {
   const text = Buffer.from('one\ntwo \u2028 é\r\n\nlast').toString('latin1');
-  const whole = await collect([text]);
+  const unsplit = await collect([text]);
   t.deepEqual(
-    whole.map((line) => line.text),
+    unsplit.map((line) => line.text),
     ['one', 'two \u2028 é\r', '', 'last'],
   );
-  t.is(whole.at(-1)?.end, text.length);
+  t.is(unsplit.at(-1)?.end, text.length);
   for (let cut = 1; cut < text.length; cut += 1) {
     t.deepEqual(
       (await collect([text.slice(0, cut), text.slice(cut)])).map((line) => line.text),
-      whole.map((line) => line.text),
+      unsplit.map((line) => line.text),
     );
   }
 });

@@ -35,8 +35,14 @@ const STORE_CALLS: Uses<Client | Collection> = {
   getMany: ['get', (db, key) => db.getMany([key])],
   putMany: ['put', (db, key) => db.putMany([{ key, value: 'new' }])],
   scan: ['get', (db, prefix) => first(db.scan({ prefix }))],
-  page: ['get', (db, prefix) => db.page({ prefix })],
+  page: ['get', (db, prefix) => db.page({ prefix, cursor: null })],
+  deleteMany: ['delete', (db, key) => db.deleteMany([key])],
+  deletePrefix: ['delete', (db, prefix) => db.deletePrefix(prefix)],
+  watch: ['get', (db, key) => first(db.watch({ key, snapshot: true }))],
 };
+
+/** These methods return neither values nor versions. */
+const KEY_LISTINGS = ['scanKeys', 'pageKeys', 'count'];
 
 const COUNTER_CALLS: Uses<Client | Session> = {
   increment: ['put', (db, key) => db.increment(`${key}/count`)],
@@ -97,22 +103,31 @@ covers(
   {
     ...STORE_CALLS,
     ...COUNTER_CALLS,
+    atomic: ['commit', (db, key, version) => db.atomic().check(key, version).delete(key).commit()],
+    snapshot: ['snapshot', (db, key) => db.snapshot([key, `${key}/absent`])],
+    transaction: ['get commit', (db, key) => db.transaction(async (tx) => tx.put(key, [(await tx.get(key)).value]))],
+    resolveTransaction: ['resolve', (db, key) => db.resolveTransaction(key)],
     lock: ['get cas', async (db, key) => (await db.lock(`${key}/lock`)).release()],
-    watch: ['get', (db, prefix) => first(db.watch({ prefix, snapshot: true }))],
   },
   [
+    ...KEY_LISTINGS,
     // These members have their own recording tests below.
     ...['session', 'collection', 'nearCache'],
     // These members do not read or write values, so there is nothing to record.
     ...['cluster', 'breakers', 'metrics', 'onEvent', 'close', 'resolve'],
     // These members are internal to the SDK.
     ...['dispatch', 'updater', 'incrementer', 'localNodeId', 'readLocal', 'subscribeToKeys', 'listKeys', 'withTap'],
+    'transactionRunner',
     // These members are deprecated aliases of internal ones.
     ...['own', 'atHand', 'followKeys', 'tapped'],
   ],
 );
-covers<Session>('session', (db) => db.session(), { ...KEY_CALLS, ...COUNTER_CALLS }, ['token', 'keys', 'forget']);
-covers<Collection>('collection', (db) => db.collection('items/'), STORE_CALLS, ['prefix']);
+covers<Session>('session', (db) => db.session(), { ...KEY_CALLS, ...COUNTER_CALLS }, [
+  ...['token', 'keys', 'forget'],
+  // Sessions refuse these calls.
+  ...['transaction', 'atomic', 'snapshot'],
+]);
+covers<Collection>('collection', (db) => db.collection('items/'), STORE_CALLS, [...KEY_LISTINGS, 'prefix']);
 covers(
   'nearCache',
   (db) => db.nearCache!,
@@ -120,7 +135,7 @@ covers(
     get: ['get', (cache, key) => Promise.all([cache.get(key), cache.get(key, { maxAgeMs: 0 })])],
     fresh: ['get', (cache, key) => cache.fresh(key)],
   },
-  ['held', 'remainingTtlMs', 'invalidate', 'stats', 'report', 'watch'],
+  ['held', 'remainingTtlMs', 'invalidate', 'stats', 'report', 'watch', 'watchCommit'],
 );
 
 test.serial(
@@ -176,4 +191,26 @@ test.serial('an update that is repeated with the same idempotency key produces a
   await db.update('once', () => undefined, { opId: 'no-change' });
   t.is((await db.get('once')).value, 1);
   t.is(check(db.history).verdict, 'valid', renderVerdicts(check(db.history)));
+});
+
+test.serial('repeated, refused and resolved transactions are recorded with their outcomes', async (t) => {
+  const db = recordHistory(client);
+  const open = (opId: string): Promise<unknown> =>
+    db.atomic().check('tx/a', 'absent').put('tx/a', 1).put('tx/b', { n: 1 }).commit({ opId });
+  const add = (): Promise<unknown> =>
+    db.transaction(async (tx) => tx.put('tx/a', ((await tx.get<number>('tx/a')).value ?? 0) + 1), { opId: 'add' });
+  const look = (): Promise<unknown> => db.transaction((tx) => tx.get('tx/a'), { opId: 'add' });
+  for (const step of [open, look, add, open, add, look]) await step('open');
+  await t.throwsAsync(open('again'), { code: 'CONDITION_FAILED' });
+  t.like(db.history.at(-1), { type: 'fail', failedKey: 'tx/a' });
+  await db.resolveTransaction('again');
+  await db.resolveTransaction('open');
+  await db.page({ prefix: 'tx/' });
+  await db.snapshot(['tx/a', 'tx/b']);
+  const result = check(parseHistory(serializeHistory(db.history)), { replicas: 1 });
+  t.is(result.verdict, 'valid', renderVerdicts(result));
+  for (const applied of [true, false]) {
+    t.is(check(db.history.map((one) => (one.applied === undefined ? one : { ...one, applied }))).verdict, 'invalid');
+  }
+  t.is(check(db.history.with(-1, { ...db.history.at(-1)!, items: [{ key: 'tx/b', value: null }] })).verdict, 'invalid');
 });

@@ -1,104 +1,12 @@
 import test from 'ava';
-import { Admin, mergedConflicts } from '../../src/client/admin.js';
+import { mergedConflicts, type Admin } from '../../src/client/admin.js';
 import { FulcrumError, invalidArgument } from '../../src/core/errors.js';
-import { FakeClock } from './fake-clock.js';
-import type { AdminCalls, ConflictPage, NodeReport, PolicyStep, ReportedConflict } from '../../src/ports/admin.js';
-
-const NODES = ['n1', 'n2', 'n3'].map((id) => ({ id, address: `${id}:1` }));
+import type { ReportedConflict } from '../../src/ports/admin.js';
+import { cluster, FEWER, gone, late, NODES, unsure } from './fake-admin.js';
 
 function conflict(key: string, node: string, changes: Partial<ReportedConflict> = {}): ReportedConflict {
   const side = { version: `v-${key}`, writer: 'c', writtenAtMs: 1, value: key, deleted: false, valueBytes: 1 };
   return { key, discarded: side, winner: side, certain: false, heldBy: [node], seenAtMs: 5, ...changes };
-}
-
-const gone = new FulcrumError({ code: 'UNAVAILABLE', message: 'gone', definite: true, retryable: true });
-const late = new FulcrumError({ code: 'TIMEOUT', message: 'late', definite: true, retryable: true });
-const unsure = new FulcrumError({ code: 'OUTCOME_UNKNOWN', message: 'unsure', definite: false, retryable: true });
-
-const FEWER = { kind: 'replicas', replicas: 2 } as const;
-
-/** A fake Admin service of one node. It returns recorded write conflicts in pages of two. */
-class FakeNode implements AdminCalls {
-  down = false;
-  /** The delay of a status reply. */
-  takesMs = 0;
-  timesSeen = 0;
-  nodes = NODES;
-  ledger: readonly ReportedConflict[] = [];
-  steps: readonly Partial<PolicyStep>[] = [];
-  /** Returns the error for the nth membership request (counted from 1), or undefined to apply the change. */
-  refuses: (time: number) => FulcrumError | undefined = () => undefined;
-  timesAsked = 0;
-  members = { epoch: 1, nodes: NODES.map(({ id }) => id), replicas: 3, addresses: {}, goal: null, next: null };
-
-  constructor(private readonly node: string) {}
-
-  status(timeoutMs: number): Promise<NodeReport> {
-    this.timesSeen += 1;
-    if (timeoutMs < this.takesMs) return Promise.reject(late);
-    const report = { node: this.node, nodes: this.nodes, ready: true, policy: 'PA/EC', members: this.members };
-    return this.#unlessDown({ ...report, peerReleases: {} } as unknown as NodeReport);
-  }
-
-  changePolicy(_policy: string, _timeoutMs: number, onStep?: (step: PolicyStep) => void): Promise<PolicyStep> {
-    const whole = {
-      phase: 'done',
-      policy: 'PA/EC',
-      policyEpoch: 1,
-      waitingFor: [],
-      settledShare: 1,
-      keys: 0,
-      reason: '',
-    };
-    const steps = this.steps.map((step) => ({ ...whole, ...step }) as PolicyStep);
-    for (const step of steps) onStep?.(step);
-    return this.#unlessDown(steps.at(-1)!);
-  }
-
-  conflicts(after: string): Promise<ConflictPage> {
-    const from = Number(after);
-    const next = from + 2 < this.ledger.length ? String(from + 2) : '';
-    return this.#unlessDown({ conflicts: this.ledger.slice(from, from + 2), next });
-  }
-
-  records(): ReturnType<AdminCalls['records']> {
-    return this.#unlessDown({ records: [], clock: 0, missing: [] });
-  }
-
-  changeMembers(): Promise<void> {
-    this.timesAsked += 1;
-    const error = this.refuses(this.timesAsked);
-    if (error !== undefined) return Promise.reject(error);
-    this.members = { ...this.members, epoch: 2, replicas: FEWER.replicas };
-    return this.#unlessDown(undefined);
-  }
-
-  users(): ReturnType<AdminCalls['users']> {
-    return this.#unlessDown({ users: [], isOpen: true, confirmedAtMs: 0 });
-  }
-
-  changeUser(): Promise<string> {
-    return this.#unlessDown('');
-  }
-
-  close(): void {
-    this.down = true;
-  }
-
-  #unlessDown<T>(answer: T): Promise<T> {
-    return this.down ? Promise.reject(gone) : Promise.resolve(answer);
-  }
-}
-
-function cluster(given = NODES.map(({ address }) => address)) {
-  const nodes = new Map(NODES.map(({ id, address }) => [address, new FakeNode(id)]));
-  const clock = new FakeClock();
-  const admin = new Admin(
-    given.map((address) => ({ address })),
-    (address) => nodes.get(address)!,
-    clock,
-  );
-  return { admin, clock, of: (id: string) => nodes.get(`${id}:1`)! };
 }
 
 test('status discovers all nodes from one address and reports why a node is down', async (t) => {
@@ -149,6 +57,47 @@ test('status omits a removed node that still reports the old membership', async 
   }
   t.deepEqual(
     (await admin.members()).nodes.map(({ id }) => id),
+    ['n2', 'n3'],
+  );
+});
+
+test('status uses the members that it has seen once its seed is gone', async (t) => {
+  const { admin, of } = cluster(['n1:1']);
+  await admin.status();
+  of('n1').down = true;
+  t.deepEqual(
+    (await admin.status()).map(({ id, report }) => [id, report?.node]),
+    [
+      ['n1', undefined],
+      ['n2', 'n2'],
+      ['n3', 'n3'],
+    ],
+  );
+});
+
+test("status ignores another cluster at a former member's address", async (t) => {
+  const { admin, of } = cluster(['n1:1']);
+  await admin.status();
+  of('n1').down = true;
+  of('n2').down = true;
+  of('n3').cluster = 'other';
+  await t.throwsAsync(admin.status(), { code: 'UNAVAILABLE' });
+});
+
+test('removing the only seed resolves, although that node exits before it reports the result', async (t) => {
+  const { admin, clock, of } = cluster(['n1:1']);
+  of('n1').changeMembers = () => {
+    of('n1').down = true;
+    for (const id of ['n2', 'n3']) {
+      of(id).nodes = NODES.slice(1);
+      of(id).members = { ...of(id).members, epoch: 5, nodes: ['n2', 'n3'] };
+    }
+    return Promise.resolve();
+  };
+  const removing = admin.changeMembers({ kind: 'remove', node: 'n1' }, { timeoutMs: 5_000 });
+  const [{ nodes }] = await Promise.all([removing, clock.pass(10_000)]);
+  t.deepEqual(
+    nodes.map(({ id }) => id),
     ['n2', 'n3'],
   );
 });
@@ -277,4 +226,52 @@ test('merging two reports of a write conflict keeps the earlier time and prefers
   const [only, ...rest] = all;
   t.like(only, { seenAtMs: 4, certain: true, heldBy: ['n1', 'n2', 'n3'] });
   t.is(rest.length, 0);
+});
+
+const USER_CHANGES: Record<string, (admin: Admin) => Promise<unknown>> = {
+  addUser: (admin) => admin.addUser('ada', {}),
+  removeUser: (admin) => admin.removeUser('ada'),
+  rotateUser: (admin) => admin.rotateUser('ada'),
+  openToAll: (admin) => admin.openToAll(),
+};
+
+for (const [name, change] of Object.entries(USER_CHANGES))
+  test(`${name} tries the other nodes if one has no quorum`, async (t) => {
+    const { admin, clock, of } = cluster();
+    of('n1').refuses = () => gone;
+    of('n2').refuses = () => late;
+    await Promise.all([change(admin), clock.pass(2_000)]);
+    t.deepEqual(
+      NODES.map(({ id }) => of(id).timesAsked),
+      [1, 1, 1],
+    );
+  });
+
+test('a user change that is invalid or may have been applied is not retried', async (t) => {
+  for (const error of [invalidArgument('no'), unsure]) {
+    const { admin, of } = cluster();
+    of('n1').refuses = () => error;
+    await t.throwsAsync(admin.rotateUser('ada'), { is: error });
+  }
+});
+
+test('a user change fails once no node has had a quorum for 5 s', async (t) => {
+  const { admin, clock, of } = cluster();
+  for (const { id } of NODES) of(id).refuses = () => gone;
+  let failure: unknown;
+  admin.removeUser('ada').catch((error: unknown) => (failure = error));
+  await clock.pass(4_500);
+  t.is(failure, undefined);
+  await clock.pass(1_000);
+  t.is(failure, gone);
+});
+
+test('closing the admin client ends the retries of a user change', async (t) => {
+  const { admin, clock, of } = cluster();
+  of('n1').refuses = () => gone;
+  const failed = t.throwsAsync(admin.removeUser('ada'), { is: gone });
+  await clock.pass(10);
+  admin.close();
+  await Promise.all([failed, clock.pass(1_000)]);
+  t.is(of('n2').timesAsked, 0);
 });

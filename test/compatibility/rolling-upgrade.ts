@@ -1,4 +1,5 @@
 /** `npm run test:upgrade`: upgrades a real cluster of an earlier release node by node under load, then rolls it back. */
+import assert from 'node:assert/strict';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
@@ -14,6 +15,7 @@ import type { Client } from '../../src/index.js';
 import { buildRelease, CURRENT, Release, terminate } from './release.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import { checkOldReleaseWithZones } from './zones-and-old-release.js';
+import { checkEnabling, checkEnablingRefused } from './transactions-and-old-release.js';
 
 const IDS = ['n1', 'n2', 'n3'];
 const READY_TIMEOUT_MS = 120_000;
@@ -85,6 +87,17 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
       await waitForReconnect(oldClient);
       await load.advance(operations);
     }
+    progress('upgrading again, and enabling transactions');
+    for (const id of IDS) {
+      await checkEnablingRefused(file, newClient, id);
+      await cluster.restart([id], CURRENT);
+      await waitForReconnect(oldClient);
+    }
+    await checkEnabling(file, oldClient, newClient);
+    await load.advance(operations);
+    progress('starting an old node on a folder with transactions');
+    await assert.rejects(cluster.restart(['n3'], old), /n3 exited.*(seats|format)/s);
+    await cluster.restart(['n3'], CURRENT);
     await load.finish();
     return load.counts;
   } finally {
@@ -97,7 +110,7 @@ const RELEASE_COMMITS: Readonly<Record<string, string>> = { '0.1.0': 'fd80d53', 
 const { from, operations, json } = new Command('npm run test:upgrade --')
   .description(
     'Upgrade three nodes of an earlier release one at a time, then roll them back, while the old and the new SDK ' +
-      'write, read, scan, watch and lock. Exits with 1 if any call fails or returns a wrong result.',
+      'write, read, scan, watch and lock. Then upgrade again and enable transactions. Exits with 1 if any call fails or returns a wrong result.',
   )
   .option('--from <release>', 'a version or commit to build from git history, or a built folder', '0.1.0')
   .option('--operations <number>', 'minimum operations of each kind after each restart', wholeNumber(1, 100), 3)

@@ -38,6 +38,7 @@ for (const release of readdirSync(RECORDINGS)) {
     await cp(join(recording, 'folders'), folder, { recursive: true });
     await using cluster = await startCluster({ folder });
     const client = await cluster.connect(OPTIONS);
+    await t.throwsAsync(client.snapshot(['a']), { message: /fulcrum transactions --enable/ });
     t.is((await client.get('last-write')).value, true);
     await assertComplete(t, cluster, expected);
     const { items } = await client.page({ prefix: 'data/', cursor: expected.cursor });
@@ -53,5 +54,6 @@ for (const release of readdirSync(RECORDINGS)) {
     await CURRENT.run('restore', join(recording, 'backup'), '--cluster', join(folder, 'cluster.json'), '--nodes', '1');
     await using cluster = await startCluster({ folder });
     await assertComplete(t, cluster, expected);
+    await t.notThrowsAsync((await cluster.connect(OPTIONS)).atomic().put('a', 1).put('b', 2).commit());
   });
 }

@@ -94,6 +94,10 @@ export class TypeSurface {
     const checker = this.#checker;
     if (type.isUnionOrIntersection()) {
       for (const member of type.types) yield* this.#stepsFrom(member);
+    } else if (type.flags & (ts.TypeFlags.TypeParameter | ts.TypeFlags.Conditional)) {
+      // A program that omits a type argument gets its default. A conditional type offers the steps of its branches.
+      const resolved = type.flags & ts.TypeFlags.Conditional ? type.getConstraint() : type.getDefault();
+      if (resolved !== undefined && resolved !== type) yield* this.#stepsFrom(resolved);
     } else if (type.isStringLiteral()) {
       // A string literal type of more than two words is a message that may be reworded, so its text is not part of the
       // API.

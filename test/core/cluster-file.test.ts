@@ -10,7 +10,7 @@ import { FulcrumError } from '../../src/core/errors.js';
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 const PAGE = read('docs/cluster-file.md');
 /** The minimal and the complete example in docs/cluster-file.md. */
-const [LEAST, MOST] = [...PAGE.matchAll(/```json\n(.*?)```/gs)].map(([, text]) => text!) as [string, string];
+const [MINIMAL, FULL] = [...PAGE.matchAll(/```json\n(.*?)```/gs)].map(([, text]) => text!) as [string, string];
 
 /** Returns the validation errors of a cluster file's text or, if it has none, its warnings. */
 function problems(text: string): string[] {
@@ -28,7 +28,7 @@ function problems(text: string): string[] {
 }
 
 test('a minimal cluster file gets defaults for all optional fields', (t) => {
-  const { policy, replicas, nodes } = parseClusterFile(LEAST, 'cluster.json');
+  const { policy, replicas, nodes } = parseClusterFile(MINIMAL, 'cluster.json');
   t.deepEqual([policy, replicas, nodes[1]?.folder], ['PC/EC', 3, 'n2']);
   const two = { name: 'two', nodes: nodes.slice(0, 2) };
   t.is(parseTopology(two).replicas, 2);
@@ -78,7 +78,7 @@ for (const [what, text, expected] of [
 }
 
 test('well-formed JSON is read as JSON.parse reads it', (t) => {
-  for (const text of [LEAST, MOST, '{"a":["\\u00e9\\"",-1.5e3,true,null,{}],"__proto__":[]}', ' [ ] ', '"x"']) {
+  for (const text of [MINIMAL, FULL, '{"a":["\\u00e9\\"",-1.5e3,true,null,{}],"__proto__":[]}', ' [ ] ', '"x"']) {
     t.deepEqual(readJson(text).value, JSON.parse(text));
   }
 });
@@ -106,7 +106,7 @@ function* changed(value: unknown): Generator {
 test('an independent validator and the parser agree on every file', (t) => {
   const isValid = new Ajv({ schemaId: 'auto' }).compile(JSON.parse(read('cluster.schema.json')) as object);
   const counts = { taken: 0, refused: 0 };
-  for (const document of [JSON.parse(MOST) as unknown, ...changed(JSON.parse(MOST))]) {
+  for (const document of [JSON.parse(FULL) as unknown, ...changed(JSON.parse(FULL))]) {
     const text = JSON.stringify(document);
     // Ignore cross-field constraints, which JSON Schema cannot express.
     const found = problems(text).filter((one) => !/each must be unique|need at least|names no node/.test(one));
@@ -119,8 +119,8 @@ test('an independent validator and the parser agree on every file', (t) => {
 test('docs/cluster-file.md has every field in its tables and its example', (t) => {
   const { properties, required } = CLUSTER_SCHEMA;
   const fields = [...Object.keys(properties!), ...Object.keys(properties!['nodes']!.items!.properties!)];
-  const most = JSON.parse(MOST) as { readonly nodes: readonly object[] };
-  t.deepEqual(Object.keys({ ...most, ...most.nodes[0] }).sort(), fields.sort());
+  const full = JSON.parse(FULL) as { readonly nodes: readonly object[] };
+  t.deepEqual(Object.keys({ ...full, ...full.nodes[0] }).sort(), fields.sort());
   for (const field of fields) t.regex(PAGE, new RegExp(`^\\| \`(nodes\\[\\]\\.)?${field.replace('$', '\\$')}\``, 'm'));
   t.deepEqual(required, ['name', 'nodes']);
 });

@@ -124,7 +124,7 @@ export class FakeStore implements LoggedStore {
       return;
     }
     this.records.set(key, record);
-    const expiry = { key, expiresAt: record.state?.expiresAt ?? 0 };
+    const expiry = { key, expiresAt: record.state?.sweepAt ?? 0 };
     if (expiry.expiresAt === 0 || this.expiries.some((one) => sameExpiry(one, expiry))) return;
     this.expiries.push(expiry);
     this.expiries.sort((a, b) => a.expiresAt - b.expiresAt || (a.key < b.key ? -1 : 1));

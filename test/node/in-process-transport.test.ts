@@ -36,7 +36,7 @@ function pipes(users: Access = createRegistry()) {
 
 test('an in-process client receives a Hello, then one batch of replies per event loop iteration', async (t) => {
   const { clock, all, told } = pipes();
-  const pipe = all.open('door', undefined, told);
+  const pipe = all.open('redis', undefined, told);
   await clock.turn();
   pipe.send([1, 2].map((id) => ({ id, request: GET })));
   pipe.echo([{ id: 3 }]);
@@ -59,8 +59,8 @@ test('an in-process stream requires a valid user and closes when that user is re
   const who: { name: string; grants: Grants | undefined } = { name: 'ada', grants: ADA };
   const identify: Access['identify'] = (shown) => (shown.token === 'ada:secret' ? who : users.identify(shown));
   const { clock, all, told } = pipes({ identify, refusal: (...asked) => users.refusal(...asked) });
-  t.throws(() => all.open('door', ':', told), { code: 'UNAUTHENTICATED' });
-  all.open('door', 'ada:secret', told);
+  t.throws(() => all.open('redis', ':', told), { code: 'UNAUTHENTICATED' });
+  all.open('redis', 'ada:secret', told);
   await clock.turn();
   all.usersChanged();
   t.deepEqual(told.all, [['opened']]);

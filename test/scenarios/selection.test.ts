@@ -1,4 +1,4 @@
-/** Runs a few scenarios on real processes, about 60 s in total. `npm run chaos:soak` runs all scenarios. */
+/** Runs a few scenarios on real processes, about 80 s in total. `npm run chaos:soak` runs all scenarios. */
 import test from 'ava';
 import { runScenario } from '../../chaos/run/run-scenario.js';
 import { stretched } from '../../chaos/scenario/scenario.js';
@@ -12,6 +12,7 @@ const SELECTION: readonly { readonly name: string; readonly policy: Policy; read
   { name: 'clock-ahead', policy: 'PC/EC', seconds: 10 },
   { name: 'power-cut', policy: 'PC/EC', seconds: 10 },
   { name: 'zone-outage', policy: 'PC/EC', seconds: 14 },
+  { name: 'bank', policy: 'PC/EC', seconds: 20 },
 ];
 
 for (const { name, policy, seconds } of SELECTION) {

@@ -12,7 +12,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       cut n2>n1
       a: put x 1 via n1                     => waiting        # n3 rejects with its promise, a minute ahead
       run 1s
-      mend
+      heal
       run 1s
       a                                     => ok linearizable replayed
       b: put x 2 via n2                     => ok linearizable
@@ -53,7 +53,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       clock n2 +480ms
       cut prepare:n2>n1 prepare:n2>n3
       g: put x 9 within 90ms via n2         => waiting        # leaves a promise at n2 that n1 must exceed
-      mend
+      heal
       b: put x 1 via n1                     => ok linearizable replayed
       run 500ms
       w: put x 2 at ONE via n1              => ok eventual    # ballots have not run ahead of the clocks
@@ -85,7 +85,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       clock n3 -60s
       cut n1>n2 n1>n3 n2>n1 n3>n1
       w: put x 1 at ONE in session via n1   => ok eventual superseded
-      mend
+      heal
       run 1s
       r: get x in session via n1            => 0 linearizable
     `,

@@ -29,6 +29,7 @@ import type { SimNode } from './cluster/sim-node.js';
 import { describeError, Violation } from './checkers/violation.js';
 import { InvariantChecker } from './checkers/invariant-checker.js';
 import { describeReply, traced } from './checkers/transcript.js';
+import { TransactionWorkload } from './transactions/transaction-workload.js';
 
 export interface RunResult {
   readonly violation: Violation | undefined;
@@ -77,6 +78,7 @@ class PlanRun {
   readonly #ring: Ring;
   readonly #recorder: Recorder;
   readonly #faults: Faults;
+  readonly #transactions: TransactionWorkload | undefined;
   readonly #acknowledged: MutateRequest[] = [];
   #scanners: ReturnType<typeof beginScans> = [];
   readonly #unanswered: AttemptsOptions['unanswered'] = new Map();
@@ -106,10 +108,16 @@ class PlanRun {
     });
     this.#recorder = new Recorder(this.#cluster.scheduler);
     this.#faults = new Faults(this.#cluster, plan.faults, this.#trace);
+    this.#transactions = plan.transactions && new TransactionWorkload(this.#clientOptions);
+  }
+
+  get #clientOptions() {
+    const onInvoke = (): void => this.#faults.operationBegins();
+    return { plan: this.#plan, cluster: this.#cluster, unanswered: this.#unanswered, trace: this.#trace, onInvoke };
   }
 
   get operations(): number {
-    return this.#recorder.events.filter(({ type }) => type === 'invoke').length;
+    return this.#transactions?.operations ?? this.#recorder.events.filter(({ type }) => type === 'invoke').length;
   }
 
   get history(): readonly HistoryEvent[] {
@@ -142,6 +150,7 @@ class PlanRun {
     });
     this.#runClients();
     for (const scanner of this.#scanners) scanner.stop();
+    this.#transactions?.stop();
     this.#trace('heal');
     this.#faults.heal();
     this.#settle();
@@ -149,6 +158,7 @@ class PlanRun {
     this.#alignClocks();
     this.#settleMembers();
     this.#policy = settlePolicy(cluster, this.#plan.keys);
+    if (this.#transactions !== undefined) return this.#transactions.check((key) => this.#ring.replicasOf(key));
     this.#checkClockRecovery();
     this.#drainHints();
     for (const key of this.#plan.keys) this.#converge(key);
@@ -177,23 +187,10 @@ class PlanRun {
     const seen = new Map<string, Expectation>();
     let working = this.#plan.clients.length;
     for (const { name, operations } of this.#plan.clients) {
-      new SimClient({
-        plan: this.#plan,
-        cluster,
-        recorder: this.#recorder,
-        name,
-        operations,
-        seen,
-        acknowledged: this.#acknowledged,
-        unanswered: this.#unanswered,
-        trace: this.#trace,
-        onInvoke: () => {
-          this.#faults.operationBegins();
-        },
-        onDone: () => {
-          working -= 1;
-        },
-      }).next();
+      const onDone = (): void => void (working -= 1);
+      const shared = { ...this.#clientOptions, recorder: this.#recorder, seen, acknowledged: this.#acknowledged };
+      if (this.#transactions === undefined) new SimClient({ ...shared, name, operations, onDone }).next();
+      else this.#transactions.runClient(name, operations, onDone);
     }
     const before = cluster.membershipView.epoch;
     cluster.run(cluster.scheduler.nowMs + CLIENTS_MS, () => working === 0);

@@ -5,6 +5,7 @@ import { drawScanPlan } from './plan/draw-scan-plan.js';
 import { reportFailure, replay } from './checkers/report.js';
 import { runPlan } from './run-plan.js';
 import { drawZonePlan } from './plan/draw-zone-plan.js';
+import { withTransactions } from './transactions/draw-transaction-plan.js';
 
 const HELP = `Simulates a cluster under random faults, one run per seed, until an invariant is violated or a limit is reached.
 
@@ -18,6 +19,7 @@ Options:
                     the membership changed while its clients were running
   --scans           concentrate on scans: more keys, many deletes and synchronized clocks
   --zones           adopt or change zones in every run, with zone outages
+  --transactions    run transactions and snapshots; can be combined with --members or --zones
   --replay          run one seed and print its transcript, shrinking the run first if it fails
   --whole           with --replay, do not shrink the run
 
@@ -39,6 +41,7 @@ const { values } = parseArgs({
     members: { type: 'boolean', default: false },
     scans: { type: 'boolean', default: false },
     zones: { type: 'boolean', default: false },
+    transactions: { type: 'boolean', default: false },
     replay: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     whole: { type: 'boolean', default: false },
@@ -48,8 +51,10 @@ const first = number('seed', values.seed);
 const scheduler = schedulerOf(values.scheduler);
 if (values.zones && values.scans) throw new Error('--zones cannot be combined with --scans');
 const drawUsual = values.zones ? drawZonePlan : values.members ? drawMemberPlan : drawPlan;
-const draw: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
+const drawFaults: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
+const draw: typeof drawPlan = values.transactions ? (...args) => withTransactions(drawFaults(...args)) : drawFaults;
 const flags = [
+  ...(values.transactions ? ['--transactions'] : []),
   ...(scheduler === undefined ? [] : ['--scheduler', scheduler]),
   ...(values.members ? ['--members'] : []),
   ...(values.zones ? ['--zones'] : []),

@@ -1,9 +1,9 @@
 import test from 'ava';
 import { checkBallotsAfterClockRollback, checkBallotsAcrossProcesses } from './cluster/ballot-uniqueness.js';
 import { expectedOf, runScenario } from './scenarios/scenario.js';
-import { SCENARIOS } from './scenarios/scenarios.js';
+import { SINGLE_KEY_SCENARIOS } from './scenarios/scenarios.js';
 
-for (const { name, title, text } of SCENARIOS) {
+for (const { name, title, text } of SINGLE_KEY_SCENARIOS) {
   test(`${name}: ${title}`, (t) => {
     t.is(runScenario(text), expectedOf(text));
   });

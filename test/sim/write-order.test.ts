@@ -23,7 +23,7 @@ function drawScript(policy: string, random: Prng): string {
     const via = random.pick(condition === '' ? NODES : majority);
     lines.push('run 1200ms', `r${step}: get x via ${via}`, `w${step}: ${write} ${condition} via ${via} =>`);
   }
-  return [...lines, 'mend', 'run 3s', 'last: get x at ALL via n1 =>'].join('\n');
+  return [...lines, 'heal', 'run 3s', 'last: get x at ALL via n1 =>'].join('\n');
 }
 
 for (const policy of ['PA/EC', 'PA/EL']) {

@@ -2,7 +2,15 @@
 import { isReserved } from '../../core/idempotency-record.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
-import { FORMAT, MANIFEST_FILE, packManifest, unpackManifest, type ListedPart, type Manifest } from './manifest.js';
+import {
+  FORMAT,
+  FORMAT_WITH_OVERRIDES,
+  MANIFEST_FILE,
+  packManifest,
+  unpackManifest,
+  type ListedPart,
+  type Manifest,
+} from './manifest.js';
 import {
   splitIntoParts,
   isIntact,
@@ -12,12 +20,15 @@ import {
   type BackupEntry,
   type BackupFile,
 } from './part-files.js';
+import { compareKeys } from '../../core/scan/key-range.js';
 
 interface Contents {
   /** The name of the cluster. */
   readonly cluster: string;
   /** The backup's entries, in key order. */
   readonly entries: AsyncIterable<readonly BackupEntry[]>;
+  /** Consumed after `entries`. Each of these replaces any earlier entry of its key. */
+  readonly overrides?: AsyncIterable<readonly BackupEntry[]> | undefined;
   /** Returns the highest clock value that any node has reported. */
   readonly clock: () => Micros;
   /** Replicas that did not respond for some keys. The set grows while `entries` is consumed. */
@@ -25,29 +36,41 @@ interface Contents {
 }
 
 export async function* backupOf(
-  { cluster, entries, clock, missing }: Contents,
+  { cluster, entries, overrides, clock, missing }: Contents,
   partBytes = PART_BYTES,
 ): AsyncGenerator<BackupFile, void, undefined> {
   const begunAt = new Date().toISOString();
   const parts: ListedPart[] = [];
-  for await (const part of splitIntoParts(entries, partBytes)) {
-    const file = await packPart(part);
-    const keys = part.filter(({ key }) => !isReserved(key)).length;
-    parts.push({ file: file.name, bytes: file.bytes.length, keys, first: part[0]!.key, last: part.at(-1)!.key });
-    yield file;
+  async function* pack(pages: Contents['entries'], isOverriding: boolean): AsyncGenerator<BackupFile> {
+    for await (const read of splitIntoParts(pages, partBytes)) {
+      const part = isOverriding ? lastOfEachKey(read) : read;
+      const file = await packPart({ entries: part, position: isOverriding ? parts.length : undefined });
+      const keys = part.filter(({ key }) => !isReserved(key)).length;
+      parts.push({ file: file.name, bytes: file.bytes.length, keys, first: part[0]!.key, last: part.at(-1)!.key });
+      yield file;
+    }
   }
   const sum = (count: (part: ListedPart) => number): number => parts.reduce((all, part) => all + count(part), 0);
+  yield* pack(entries, false);
+  const copied = sum(({ keys }) => keys);
+  if (overrides !== undefined) yield* pack(overrides, true);
+  const overriding = sum(({ keys }) => keys) - copied;
   yield packManifest({
-    format: FORMAT,
+    format: overriding > 0 ? FORMAT_WITH_OVERRIDES : FORMAT,
     cluster,
     begunAt,
     endedAt: new Date().toISOString(),
     clock: clock(),
     missing: [...missing].sort(),
-    keys: sum(({ keys }) => keys),
+    keys: copied,
+    ...(overriding > 0 && { overrides: overriding }),
     bytes: sum(({ bytes }) => bytes),
     parts,
   });
+}
+
+function lastOfEachKey(entries: readonly BackupEntry[]): BackupEntry[] {
+  return [...new Map(entries.map((entry) => [entry.key, entry])).values()].sort((a, b) => compareKeys(a.key, b.key));
 }
 
 export interface ReadBackup {
@@ -57,8 +80,8 @@ export interface ReadBackup {
 }
 
 /**
- * Reads a backup and passes the entries of each intact part file to `take`. Throws {@link CodecError} if the manifest
- * is missing or damaged, because completeness cannot be checked without it.
+ * Reads a backup and passes the entries of each intact part file to `take`. A later entry of a key replaces an earlier
+ * one. Throws {@link CodecError} if the manifest is missing or damaged, because completeness cannot be checked then.
  */
 export async function readBackup(
   files: AsyncIterable<BackupFile>,
@@ -66,13 +89,25 @@ export async function readBackup(
 ): Promise<ReadBackup> {
   const intactFiles = new Set<string>();
   const damaged = new Set<string>();
+  /** Overriding parts that wait for their position, because `tar c` archives a folder in any order. */
+  const early = new Map<number, BackupFile>();
+  let taken = 0;
   let manifest: Manifest | undefined;
   for await (const file of files) {
     if (file.name === MANIFEST_FILE) manifest = unpackManifest(file.bytes);
-    else if (isIntact(file)) {
+    else if (!isIntact(file)) damaged.add(file.name);
+    else if (!intactFiles.has(file.name)) {
       intactFiles.add(file.name);
-      await take(await unpackPart(file));
-    } else damaged.add(file.name);
+      for (let next: BackupFile | undefined = file; next !== undefined; next = early.get(taken)) {
+        const { entries, position = taken } = await unpackPart(next);
+        if (position !== taken) early.set(position, next);
+        else {
+          await take(entries);
+          early.delete(taken);
+          taken += 1;
+        }
+      }
+    }
   }
   if (manifest === undefined) throw new CodecError(`The backup is truncated: it ends without ${MANIFEST_FILE}`);
   const listed = new Set(manifest.parts.map(({ file }) => file));

@@ -19,7 +19,10 @@ export interface Manifest {
    * Replicas that did not respond for some keys. Writes stored only on them are not backed up. Absent in older backups.
    */
   readonly missing?: readonly string[];
+  /** The number of keys in the copy, before any overriding parts. */
   readonly keys: number;
+  /** The number of entries in overriding parts, which are the last of `parts`. Absent in format 1. */
+  readonly overrides?: number;
   /** Total size of the backup's part files, in bytes. */
   readonly bytes: number;
   readonly parts: readonly ListedPart[];
@@ -35,6 +38,8 @@ export interface ListedPart {
 
 export const MANIFEST_FILE = 'backup.json';
 export const FORMAT = 1;
+/** Used only for a backup with overriding parts, so that older releases can restore every other backup. */
+export const FORMAT_WITH_OVERRIDES = 2;
 
 export function packManifest(manifest: Manifest): BackupFile {
   return { name: MANIFEST_FILE, bytes: new TextEncoder().encode(textOf(manifest)) };
@@ -51,8 +56,10 @@ export function unpackManifest(bytes: Uint8Array): Manifest {
   }
   const { checksum: _, ...manifest } = found ?? ({} as Manifest & { checksum?: string });
   if (textOf(manifest) !== text) throw new CodecError(`${MANIFEST_FILE} is damaged`);
-  if (manifest.format !== FORMAT)
-    throw new CodecError(`${MANIFEST_FILE} has format ${manifest.format}; this version of Fulcrum reads ${FORMAT}`);
+  if (manifest.format !== FORMAT && manifest.format !== FORMAT_WITH_OVERRIDES)
+    throw new CodecError(
+      `${MANIFEST_FILE} has format ${manifest.format}; this version of Fulcrum reads ${FORMAT} and ${FORMAT_WITH_OVERRIDES}`,
+    );
   if (!manifest.parts.every(({ file }) => isPartName(file)))
     throw new CodecError(`${MANIFEST_FILE} lists an invalid part file name`);
   return manifest;

@@ -12,8 +12,17 @@ import { PayloadReader, PayloadWriter } from '../../core/log/payload.js';
 
 export interface BackupEntry {
   readonly key: string;
-  /** The record in the nodes' versioned disk format (adapters/disk/record-codec). */
+  /** The record in the nodes' versioned disk format (adapters/disk/record-codec), or {@link DELETED}. */
   readonly record: Uint8Array;
+}
+
+/** In an overriding part, the record of a key that has no value any more. */
+export const DELETED = new Uint8Array(0);
+
+interface Part {
+  readonly entries: readonly BackupEntry[];
+  /** Set in an overriding part, whose entries replace earlier ones: the number of parts to apply before it. */
+  readonly position?: number | undefined;
 }
 
 /** One file of a backup: a part file (a compressed chunk of records) or the manifest. */
@@ -53,9 +62,14 @@ export async function* splitIntoParts(
   if (part.length > 0) yield part;
 }
 
-export async function packPart(entries: readonly BackupEntry[]): Promise<BackupFile> {
+export async function packPart({ entries, position }: Part): Promise<BackupFile> {
   const payload = new PayloadWriter();
   payload.begin();
+  if (position !== undefined) {
+    // Older releases see an empty part, and then refuse the manifest's format.
+    payload.count(0);
+    payload.count(position);
+  }
   payload.count(entries.length);
   for (const { key, record } of entries) {
     payload.text(key);
@@ -66,9 +80,11 @@ export async function packPart(entries: readonly BackupEntry[]): Promise<BackupF
 }
 
 /** Decodes a part file. Verify the file with {@link isIntact} first. */
-export async function unpackPart({ bytes }: BackupFile): Promise<readonly BackupEntry[]> {
+export async function unpackPart({ bytes }: BackupFile): Promise<Part> {
   const payload = new PayloadReader(await decompress(bytes));
-  return Array.from({ length: payload.count() }, () => ({ key: payload.text(), record: payload.blob()! }));
+  const count = payload.count();
+  const [position, length] = count === 0 ? [payload.count(), payload.count()] : [undefined, count];
+  return { position, entries: Array.from({ length }, () => ({ key: payload.text(), record: payload.blob()! })) };
 }
 
 export function isPartName(name: string): boolean {

@@ -11,7 +11,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Hello, NodeAddress, Pipe, PipeEvents, PipeTransport } from '../../ports/pipe.js';
 import type { Random } from '../../ports/random.js';
 import { openCql, type Cql } from './cql.js';
-import { isUnprepared } from './failures.js';
+import { isUnprepared, noTransactions } from './failures.js';
 import { KeyIndex } from './key-index.js';
 import { IdempotentWrite } from './idempotent-write.js';
 import { parseCassandraUrl, type CassandraConnection } from './connection-string.js';
@@ -19,6 +19,7 @@ import { Receipts } from './receipts.js';
 import { failureReply, KeyRows } from './key-rows.js';
 import { readSettings, unprepared } from './schema.js';
 import { ServerClock } from './server-clock.js';
+import { isTentative, isTransactional } from '../../core/register/operation.js';
 
 export interface KeyspaceDeps {
   readonly clock: Clock;
@@ -63,6 +64,9 @@ export class Keyspace {
   answer(request: Request): Promise<Reply> {
     if (request.kind === 'list') return this.#order.page(request).catch(failureReply);
     if (request.kind === 'scan') return Promise.resolve(refusals.scanUnsupported());
+    const mutation = request.kind === 'mutate' ? request.operation.mutation : undefined;
+    if (mutation !== undefined && (isTransactional(mutation) || isTentative(mutation)))
+      return Promise.resolve(noTransactions());
     if (isReserved(request.key)) return Promise.resolve(refusals.reservedKey());
     if (request.kind === 'get') return this.#rows.get(request);
     const level = request.level ?? defaultLevel(this.connection.policy);

@@ -1,6 +1,7 @@
 /** Maps Cassandra and driver errors to SDK errors. This is the only file that interprets their codes. */
 import { causeOnly } from '../../core/nested-failure.js';
 import { FulcrumError, messageOf, withoutFinalPeriod, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
+import type { ErrorReply } from '../../core/request.js';
 
 /** Error codes of the CQL native protocol. After any other code, a write's outcome is unknown. */
 const BAD_CREDENTIALS = 0x0100;
@@ -186,4 +187,10 @@ function never(code: ErrorCode, message: string): ErrorDetails {
 function unknownOutcome(why: string): ErrorDetails {
   const message = `${causeOnly(why)}: the write may have been applied, now or later. The same operation may be sent again`;
   return { code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: true };
+}
+
+export function noTransactions(): ErrorReply {
+  const message =
+    'the Cassandra back end has no transactions or snapshots. Nothing was done; use conditions on single keys, or a Fulcrum cluster';
+  return { kind: 'error', error: { code: 'INVALID_ARGUMENT', message, definite: true, retryable: false } };
 }

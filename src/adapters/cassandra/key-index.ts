@@ -89,11 +89,11 @@ export class KeyIndex {
 
   /** Returns one page of a key scan. It queries segments in scan order until one has a key in the range. */
   async page({ level = 'QUORUM', limit, timeoutMs, ...asked }: ListRequest): Promise<ListReply> {
-    const whole = publicRange(asked);
-    if (whole === undefined) return { kind: 'keys', keys: [], deleted: [], through: null };
+    const fullRange = publicRange(asked);
+    if (fullRange === undefined) return { kind: 'keys', keys: [], deleted: [], through: null };
     return this.#underLease(timeoutMs, async (directory, leftMs) => {
       if (directory.segments[0]!.id === NO_INDEX.id) throw noIndex(directory);
-      for (let range = whole; ;) {
+      for (let range = fullRange; ;) {
         const subrange = firstSubrange(directory, range);
         const { keys, through } = await this.#read(subrange, limit, level, leftMs());
         const rest = restOf(range, subrange.range);

@@ -26,6 +26,7 @@ import { acceptedAt, revisionOf, rowOf, secondsToKeep, stateCell, type StoredRow
 import { COMPARE_AND_SET, READ_REVISION } from './schema.js';
 import type { ServerClock } from './server-clock.js';
 import type { RequestContext } from './request-context.js';
+import { noTransactions } from './failures.js';
 
 export interface LwtWriteDeps {
   readonly cql: Cql;
@@ -96,6 +97,7 @@ export class LwtWrite {
     if (level === 'QUORUM' && outcome.kind !== 'applied') return undefined;
     if (outcome.kind === 'op-mismatch') return refusals.opMismatch();
     if (outcome.kind === 'too-old') return this.#tooOld(outcome.floor);
+    if (outcome.kind === 'blocked' || outcome.kind === 'conflict') return noTransactions();
     const changes = outcome.kind === 'applied' || this.#mustRecord(row, now);
     if (outcome.replayed || !changes) return this.#answer(outcome, row.accepted);
     await this.#waitForServerTime(Math.max(row.accepted.time, operation.id.time));

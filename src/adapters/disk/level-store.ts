@@ -53,6 +53,8 @@ export interface LevelStoreOptions extends LevelTuning {
    * their records back into LevelDB while the store opens.
    */
   readonly valueFiles?: (() => boolean) | 'remove' | undefined;
+  /** Is asked before `remove` takes effect, and can veto it. */
+  readonly mayConvert?: (store: Store) => Promise<boolean>;
 }
 
 /** Throws {@link FulcrumError} if the folder is locked, read-only, damaged or in an unsupported format. */
@@ -121,7 +123,8 @@ class LevelStore implements Store {
       write,
       readsEnded: () => Promise.allSettled(this.#reads),
     });
-    if (valueFiles === 'remove') await collector.removeFiles(onVerified);
+    if (valueFiles === 'remove' && (await options.mayConvert?.(this)) !== false)
+      await collector.removeFiles(onVerified);
     this.#compactor =
       compaction && new LevelCompactor({ ...compaction, database, folder, writeBufferBytes, write, collector });
   }
@@ -291,7 +294,7 @@ function* changesOf({ records, metadata }: StoreBatch, values: ValueFiles | unde
     const value = record === null ? null : recordCodec.encode(record);
     if (values === undefined || value === null || !hasLargeValue(record)) yield { key: RECORD_PREFIX + key, value };
     else yield { key: RECORD_PREFIX + key, value: values.add(key, value), encodedBytes: value.length };
-    const expiresAt = record?.state?.expiresAt ?? 0;
+    const expiresAt = record?.state?.sweepAt ?? 0;
     if (expiresAt > 0) yield { key: expiryKey({ key, expiresAt }), value: NOTHING };
   }
   for (const { space, name, bytes } of metadata) yield { key: metadataKey(space, name), value: bytes };

@@ -16,7 +16,6 @@ import type { RecordCodec } from '../../ports/codecs.js';
 import { CodecError } from '../wire/codec-error.js';
 import {
   packName,
-  readIncarnation,
   unpackName,
   writeIncarnation,
   writeName,
@@ -25,6 +24,7 @@ import {
   writeTime,
 } from '../wire/packed-fields.js';
 import { decodeState, encodeState, ownStateReader, stateBytes, writeState } from '../wire/state-codec.js';
+import { readIncarnation } from '../../core/register/interned-incarnations.js';
 
 const FORMAT = 1;
 

@@ -47,7 +47,7 @@ export class AuthGuard {
     return 'details' in who ? who : this.#lacks(who, 'read', key);
   }
 
-  /** Restricts the handlers to administrators. Calls `said` for each authorized request, for auditing. */
+  /** Restricts the handlers to administrators. Calls `audit` for each authorized request, for auditing. */
   forAdmins(
     handlers: Readonly<Record<string, UntypedHandleCall>>,
     audit: (method: string, who: Identity, request: unknown) => void = () => undefined,

@@ -57,6 +57,7 @@ export function statusOf(reply: ErrorReply, operationId: string): CallStatus {
   set('floor', error.floor);
   set('version', version === undefined || version.time === 0 ? undefined : formatVersion(version));
   set('existed', existed);
+  set('key', encodeURIComponent(error.key ?? ''));
   set('operation-id', operationId);
   return { code: STATUS_OF[error.code], details: detailsOf(error.message), metadata };
 }

@@ -26,6 +26,8 @@ interface GrpcLinksOptions {
   readonly epochs: () => Epochs;
   /** Returns this node's current view of the membership. */
   readonly members: () => Membership;
+  /** Returns whether transactions are enabled, which excludes older nodes. */
+  readonly hasTransactions: () => boolean;
   /** Returns address overrides for connecting to particular peers. */
   readonly dial: () => Readonly<{ [node: string]: string }>;
   /** This node's certificate. Undefined for plaintext connections. */
@@ -153,7 +155,7 @@ export class GrpcLinks implements PeerTransport {
   }
 
   #open(peer: string, address: string, receiver: LinkReceiver): void {
-    const { cluster, process, epochs, members, tls, clock, random, log } = this.#options;
+    const { cluster, process, epochs, members, hasTransactions, tls, clock, random, log } = this.#options;
     const secret = tls === undefined ? this.#options.secret : undefined;
     const identity = (): LinkIdentity => ({
       cluster,
@@ -163,7 +165,7 @@ export class GrpcLinks implements PeerTransport {
       log: receiver.log,
     });
     const about = { peer, address, dialer: this.#dialer, wireVersion: this.#options.software.wireVersion };
-    const link = new OutboundLink({ ...about, secret, identity, receiver, clock, random, log });
+    const link = new OutboundLink({ ...about, secret, identity, hasTransactions, receiver, clock, random, log });
     this.#outbound.set(peer, link);
     link.start();
   }

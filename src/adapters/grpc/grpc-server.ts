@@ -93,7 +93,7 @@ class RunningServer implements GrpcServer {
     this.#server.addService(withStrictParsing(KV_SERVICE), {
       ...unary.handlers,
       Pipe: this.#pipe(),
-      Watch: watchHandler(options.changes, guard),
+      Watch: watchHandler(options.changes, guard, () => hello().process.node),
     });
     this.#server.addService(PEER_SERVICE, { Link: options.link as UntypedHandleCall });
     const handlers = { ...adminHandlers(options), ...userHandlers(options.users) };

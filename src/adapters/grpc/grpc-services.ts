@@ -19,10 +19,22 @@ export const PEER_SERVICE = withFrames(serviceOf('fulcrum.v1.Peer'), 'Link');
 export const ADMIN_SERVICE = serviceOf('fulcrum.v1.Admin');
 export const CHAOS_SERVICE = serviceOf('fulcrum.v1.Chaos');
 
-/** Returns the field numbers of the strings in a Kv method's request message. */
-export function textFieldsOf(method: string): ReadonlySet<number> {
+/** A message's strings and nested messages, by field number. */
+export type TextFields = ReadonlyMap<number, 'string' | TextFields>;
+
+/** Locates the strings in a Kv method's request message. */
+export function textFieldsOf(method: string): TextFields {
   const { resolvedRequestType } = ROOT.lookupService(KV_SERVICE_NAME).methods[method]!;
-  return new Set(resolvedRequestType!.fieldsArray.filter(({ type }) => type === 'string').map(({ id }) => id));
+  return textFieldsIn(resolvedRequestType!);
+}
+
+function textFieldsIn({ fieldsArray }: protobuf.Type): TextFields {
+  const fields = new Map<number, 'string' | TextFields>();
+  for (const { id, type, resolvedType } of fieldsArray) {
+    if (type === 'string') fields.set(id, type);
+    else if (resolvedType instanceof protobuf.Type) fields.set(id, textFieldsIn(resolvedType));
+  }
+  return fields;
 }
 
 function loadProtos(): protobuf.Root {

@@ -19,6 +19,7 @@ interface InboundLinksOptions {
   readonly process: ProcessId;
   readonly epochs: () => Epochs;
   readonly members: () => Membership;
+  readonly hasTransactions: () => boolean;
   readonly software: SoftwareVersion;
   readonly isPeer: (node: string) => boolean;
   /** The cluster secret that callers must prove they know. Undefined if certificates authenticate them. */
@@ -47,9 +48,9 @@ export class InboundLinks {
     const served = new ServerStream(call, this.options.log, {
       received: (bytes) => {
         if (proof !== undefined) {
-          const said = proof.take(bytes);
-          if ('answer' in said) return served.send(said.answer);
-          if (!said.isProven)
+          const step = proof.take(bytes);
+          if ('answer' in step) return served.send(step.answer);
+          if (!step.isProven)
             return this.#refuse(served, { code: 'PERMISSION_DENIED', reason: wrongSecretMessage('the caller') });
           proof = undefined;
           return;
@@ -117,6 +118,8 @@ export class InboundLinks {
       return `this is node ${process.node}, but the caller expected node ${hello.to} at this address`;
     if (usesZones(members) && !supportsFeature('zones', wireVersion))
       return `cluster ${cluster} has zones, which the release of node ${from} does not support: upgrade that node`;
+    if (this.options.hasTransactions() && !supportsFeature('transactions', wireVersion))
+      return `cluster ${cluster} has transactions, which the release of node ${from} does not support: upgrade that node`;
     const withCaller = { nodes: [...members.nodes, from], replicas: members.replicas, zones: hello.members.zones };
     if (!isPeer(from) && sameMembership(withCaller, hello.members))
       return `node ${from} is not a member of cluster ${cluster} yet: add it with \`fulcrum add\` or \`fulcrum node --join\``;

@@ -32,10 +32,10 @@ export class CallerProof {
 
   /** Verifies the server's proof and returns the caller's. Throws a CodecError if the proof is invalid. */
   answer(message: Buffer): Buffer {
-    const said = bytesIn(message, NONCE_BYTES + PROOF_BYTES);
-    const theirs = said.subarray(0, NONCE_BYTES);
+    const received = bytesIn(message, NONCE_BYTES + PROOF_BYTES);
+    const theirs = received.subarray(0, NONCE_BYTES);
     const expected = proofOf(this.secret, 'called', this.#nonce, theirs);
-    if (!timingSafeEqual(said.subarray(NONCE_BYTES), expected))
+    if (!timingSafeEqual(received.subarray(NONCE_BYTES), expected))
       throw new CodecError(wrongSecretMessage('the remote server'));
     return messageOf(proofOf(this.secret, 'caller', this.#nonce, theirs));
   }

@@ -127,6 +127,6 @@ const PROBLEMS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Explains an OpenSSL or gRPC error message. Returns undefined if the message is not about TLS. */
-export function tlsProblem(said: string): string | undefined {
-  return PROBLEMS.find(([pattern]) => pattern.test(said))?.[1];
+export function tlsProblem(errorText: string): string | undefined {
+  return PROBLEMS.find(([pattern]) => pattern.test(errorText))?.[1];
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Random } from '../../ports/random.js';
-import { interned } from '../wire/packed-fields.js';
+import { interned } from '../../core/register/interned-incarnations.js';
 
 export const systemRandom: Random = {
   unit: () => Math.random(),

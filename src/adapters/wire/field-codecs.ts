@@ -25,6 +25,23 @@ type Schema<M extends { readonly kind: string }> = {
   readonly [K in M['kind']]: Fields<Extract<M, { readonly kind: K }>>;
 };
 
+/**
+ * A flag that a later wire version added as the last field of a message or group. It is omitted unless it is set, so
+ * that older releases can read the rest.
+ */
+export const addedFlag: Field<true | undefined> = { pack: same, unpack: (raw) => raw === true || fail('true') };
+
+type FieldList = readonly (readonly [name: string, field: Field<unknown>])[];
+
+function withoutUnsetFlag(fields: FieldList, raw: unknown[]): unknown[] {
+  if (raw.at(-1) === undefined && fields.at(-1)?.[1] === addedFlag) raw.pop();
+  return raw;
+}
+
+function isFieldCount(fields: FieldList, count: number): boolean {
+  return count === fields.length || (count === fields.length - 1 && fields[count]?.[1] === addedFlag);
+}
+
 const packr = new Packr({ useRecords: false, moreTypes: false });
 
 /** Encodes and decodes messages as MessagePack. The unpack methods throw a CodecError for malformed input. */
@@ -47,17 +64,17 @@ export function messageCodec<M extends { readonly kind: string }>(schema: Schema
     const index = indexes.get(message.kind)!;
     const raw: unknown[] = [index];
     for (const [name, field] of kinds[index]!.fields) raw.push(field.pack(message[name as keyof M]));
-    return raw;
+    return withoutUnsetFlag(kinds[index]!.fields, raw);
   };
   const messageOf = (raw: unknown): M => {
     if (!Array.isArray(raw)) return fail('a message');
     const known = typeof raw[0] === 'number' ? kinds[raw[0]] : undefined;
     if (known === undefined) throw new CodecError('the message is of an unknown kind');
     const { kind, fields } = known;
-    if (raw.length !== fields.length + 1)
+    if (!isFieldCount(fields, raw.length - 1))
       throw new CodecError(`the "${kind}" message has the wrong number of fields: ${raw.length - 1}`);
     const message: { [field: string]: unknown } = { kind };
-    for (let i = 0; i < fields.length; i += 1) message[fields[i]![0]] = fields[i]![1].unpack(raw[i + 1]);
+    for (let i = 0; i < raw.length - 1; i += 1) message[fields[i]![0]] = fields[i]![1].unpack(raw[i + 1]);
     return message as unknown as M;
   };
   return {
@@ -143,11 +160,15 @@ export function maybe<T>(field: Field<T>): Field<T | undefined> {
 export function group<T extends object>(fields: { readonly [F in keyof T]: Field<T[F]> }): Field<T> {
   const entries = Object.entries<Field<unknown>>(fields);
   return {
-    pack: (value) => entries.map(([name, field]) => field.pack(value[name as keyof T])),
+    pack: (value) =>
+      withoutUnsetFlag(
+        entries,
+        entries.map(([name, field]) => field.pack(value[name as keyof T])),
+      ),
     unpack: (raw) => {
-      if (!Array.isArray(raw) || raw.length !== entries.length) return fail(`a list of ${entries.length} items`);
+      if (!Array.isArray(raw) || !isFieldCount(entries, raw.length)) return fail(`a list of ${entries.length} items`);
       const value: { [name: string]: unknown } = {};
-      entries.forEach(([name, field], index) => (value[name] = field.unpack(raw[index])));
+      for (let i = 0; i < raw.length; i += 1) value[entries[i]![0]] = entries[i]![1].unpack(raw[i]);
       return value as T;
     },
   };

@@ -5,6 +5,7 @@ import { transferBytes } from '../../core/register/replica-catch-up.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import { isRangeRequest, type ListReply, type PageReply, type Reply, type Request } from '../../core/request.js';
 import { rowsBytes } from '../../core/scan/range-rows.js';
+import { payloadBytes } from '../../core/register/operation.js';
 
 /** Estimated overhead per item, excluding keys, values and strings. */
 const ITEM_BYTES = 64;
@@ -38,11 +39,9 @@ export function requestBytes(request: Request): number {
   return ITEM_BYTES + request.key.length * UNIT_BYTES + valueBytes(request);
 }
 
-/** Returns the length of a put's value, or 0 for other requests. */
+/** Returns the size of a write's values, or 0 for other requests. */
 export function valueBytes(request: Request): number {
-  if (request.kind !== 'mutate') return 0;
-  const { mutation } = request.operation;
-  return mutation.kind === 'put' ? mutation.value.length : 0;
+  return request.kind === 'mutate' ? payloadBytes(request.operation.mutation) : 0;
 }
 
 export function replyBytes(reply: Reply): number {

@@ -90,7 +90,7 @@ type LinkRequest = PositionedFrame<RequestFrame | Heartbeat> | { readonly kind: 
 
 /** A frame with its sender's durable WAL position at the time of sending. */
 export interface PositionedFrame<F> {
-  readonly kind: 'said';
+  readonly kind: 'positioned';
   readonly position: number;
   readonly frame: F;
 }
@@ -227,7 +227,7 @@ function readLinkRequest(reader: FrameReader): LinkRequest {
   const position = reader.uint(Number.MAX_SAFE_INTEGER);
   const kind = reader.uint(CREATE);
   if (kind === HELLO) return { kind: 'hello', hello: readLinkHello(reader) };
-  return { kind: 'said', position, frame: readRequestFrame(reader, kind) };
+  return { kind: 'positioned', position, frame: readRequestFrame(reader, kind) };
 }
 
 function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Heartbeat {

@@ -99,7 +99,7 @@ function readLinkReply(reader: FrameReader): LinkReply {
   const position = reader.uint(Number.MAX_SAFE_INTEGER);
   const kind = reader.uint(REPEATED);
   if (kind === HELLO) return { kind: 'hello', hello: readLinkHello(reader) };
-  return { kind: 'said', position, frame: readReplyFrame(reader, kind) };
+  return { kind: 'positioned', position, frame: readReplyFrame(reader, kind) };
 }
 
 function readReplyFrame(reader: FrameReader, kind: number): ReplyFrame {

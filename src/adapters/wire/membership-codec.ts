@@ -1,4 +1,4 @@
-/** Encodes the membership configuration. Without zones, the encoding is the same in every wire version. */
+/** Encodes the membership configuration. Without zones and transactions, it is the same in every wire version. */
 import type { MembershipConfig, VoterId } from '../../core/members/membership-config.js';
 import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js';
 import { SLOTS, type ReplicaSet } from '../../core/placement/placement-table.js';
@@ -7,6 +7,7 @@ import { NODE_NAME_LENGTH_MAX } from '../../core/register/ballot.js';
 import type { Membership, Move } from '../../core/ring.js';
 import { CodecError } from './codec-error.js';
 import {
+  addedFlag,
   flag,
   group,
   incarnationField,
@@ -98,6 +99,7 @@ export const configField = group<MembershipConfig>({
   learner: optional(voterField),
   logs: perNode(incarnationField),
   layout: optional(layout),
+  transactions: addedFlag,
 });
 
 const handshakeField = messageCodec<{ readonly kind: 'members'; readonly members: Membership }>({

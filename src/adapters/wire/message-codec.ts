@@ -15,6 +15,7 @@ import { CodecError } from './codec-error.js';
 import type { FrameReader } from './frame-reader.js';
 import type { FrameWriter } from './frame-writer.js';
 import {
+  addedFlag,
   optional,
   ballotField,
   bytesField,
@@ -136,7 +137,7 @@ export const repairRequests = messageCodec<BackgroundMessage>({
   barrier: { epoch: uint(0xffff_ffff) },
   policy: { policyState },
   acknowledged: { key: keyField },
-  membership: { config: configField, votes: flag },
+  membership: { config: configField, votes: flag, isNewCluster: addedFlag },
   exchange: { voterId: voterField, hasSynced: flag },
   moved: { epoch: uint(0xffff_ffff) },
   ahead: { after: text(KEY_BYTES_MAX), epoch: uint(0xffff_ffff) },
@@ -184,7 +185,7 @@ export const repairReplies = messageCodec<RepairReply>({
     writes: list(group<AcknowledgedWrite>({ version: versionField, at: micros }), ACKNOWLEDGED_KEPT),
     timed: optional(timedWrite),
   },
-  membership: { config: configField, votes: flag, lossEvidence: reason },
+  membership: { config: configField, votes: flag, lossEvidence: reason, isNewCluster: addedFlag },
   moved: { permille: uint(1_000) },
   ahead: { keys: list(keyField, KEYS_MAX), more: flag, floor: ballotField },
   record: { accepted: ballotField, state: optional(state), maxOpTime: micros },

@@ -4,15 +4,12 @@
  * cannot exhaust memory.
  */
 import { NODE_NAME_LENGTH_MAX, type Micros } from '../../core/register/ballot.js';
-import { incarnationAt, packedIncarnation } from '../../core/register/packed-numbers.js';
-import { readUint32, readUint64, writeUint32, writeUint64 } from '../../core/register/packed-numbers.js';
+import { interned } from '../../core/register/interned-incarnations.js';
+import { packedIncarnation } from '../../core/register/packed-numbers.js';
+import { readUint64, writeUint32, writeUint64 } from '../../core/register/packed-numbers.js';
 import { CodecError } from './codec-error.js';
 
 const SLOTS = 1024;
-
-const incarnationHighs = new Uint32Array(SLOTS);
-const incarnationLows = new Uint32Array(SLOTS);
-const incarnationTexts: string[] = Array.from({ length: SLOTS }, () => '0000000000000000');
 
 /** Writes 16 hexadecimal digits as 8 bytes. */
 export function writeIncarnation(bytes: Uint8Array, at: number, incarnation: string): void {
@@ -20,19 +17,6 @@ export function writeIncarnation(bytes: Uint8Array, at: number, incarnation: str
   if (!isWellFormed) throw new CodecError(`a process ID must be 16 hexadecimal digits, not ${incarnation}`);
   writeUint32(bytes, at, high);
   writeUint32(bytes, at + 4, low);
-}
-
-/** Reads an 8-byte process ID as 16 hexadecimal digits. The caller must ensure that 8 bytes are available. */
-export function readIncarnation(bytes: Uint8Array, at: number): string {
-  const high = readUint32(bytes, at);
-  const low = readUint32(bytes, at + 4);
-  const slot = (high ^ (high >>> 15) ^ low) & (SLOTS - 1);
-  if (incarnationHighs[slot] === high && incarnationLows[slot] === low) return incarnationTexts[slot]!;
-  const text = interned(incarnationAt(bytes, at));
-  incarnationHighs[slot] = high;
-  incarnationLows[slot] = low;
-  incarnationTexts[slot] = text;
-  return text;
 }
 
 interface InternedName {
@@ -59,11 +43,6 @@ export function writeName(bytes: Uint8Array, at: number, name: string): number {
   bytes[at] = packed.length;
   for (let i = 0; i < packed.length; i += 1) bytes[at + 1 + i] = packed[i]!;
   return at + 1 + packed.length;
-}
-
-/** Internalizes a string by using it as a property key. V8 compares internalized strings by pointer. */
-export function interned(text: string): string {
-  return Object.keys({ [text]: true })[0]!;
 }
 
 function bytesOfName(name: string): Uint8Array {

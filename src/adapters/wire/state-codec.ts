@@ -2,7 +2,7 @@
  * The encoding of a register's state, used both on the wire and on disk. Numbers are sizes in bytes.
  *
  *   format 1 | flags 1 | version 22 | windowFloor 8 | [expiresAt 8] | [owner: length 1, name, incarnation 8]
- *   | window length 4, window | [value length 4, value]
+ *   | [intent] | window length 4, window | [value length 4, value]
  */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { valueProblem } from '../../core/limits.js';
@@ -19,17 +19,11 @@ import { State } from '../../core/register/state.js';
 import type { Version } from '../../core/register/version.js';
 import type { RecordReadMode } from '../../ports/codecs.js';
 import { CodecError } from './codec-error.js';
-import {
-  packName,
-  readIncarnation,
-  unpackName,
-  writeIncarnation,
-  writeName,
-  readTime,
-  TIME_BYTES,
-  writeTime,
-} from './packed-fields.js';
+import { packName, unpackName, writeIncarnation, writeName, readTime, TIME_BYTES, writeTime } from './packed-fields.js';
 import { bytesField, type Field } from './field-codecs.js';
+import { readIncarnation } from '../../core/register/interned-incarnations.js';
+import { pendingBytes } from '../../core/register/intent.js';
+import { intentBytes, readIntent, writeIntent } from './transaction-codec.js';
 
 const FORMAT = 2;
 
@@ -39,7 +33,8 @@ const EXPIRES = 4;
 const HAS_OWNER = 8;
 const BLIND = 16;
 const WEAK = 32;
-const KNOWN_FLAGS = 63;
+const HAS_INTENT = 64;
+const KNOWN_FLAGS = 127;
 
 const FLAGS_AT = 1;
 const VERSION_AT = 2;
@@ -79,6 +74,7 @@ function fullState(bytes: Uint8Array): State {
 }
 
 function windowlessState(bytes: Uint8Array): State {
+  if ((bytes[FLAGS_AT]! & HAS_INTENT) !== 0) return fullState(bytes);
   const { version, value: lent, encoding, expiresAt, owner, blind, weak, windowFloor } = unpack(bytes);
   const value = lent && copyOf(lent);
   return new State({ version, value, encoding, expiresAt, owner, blind, weak, window: OpWindow.EMPTY, windowFloor });
@@ -100,9 +96,12 @@ export function readState(bytes: Uint8Array): State {
 }
 
 /** Returns the number of bytes that {@link writeState} writes. */
-export function stateBytes({ expiresAt, owner, hasValue, size }: State): number {
+export function stateBytes({ expiresAt, owner, hasValue, size, intent }: State): number {
+  const lockBytes = intent === null ? 0 : intentBytes(intent) - pendingBytes(intent);
   const ownerBytes = owner === null ? 0 : 1 + packName(owner.node).length + INCARNATION_BYTES;
-  return HEAD_BYTES + (expiresAt === 0 ? 0 : TIME_BYTES) + ownerBytes + LENGTH_BYTES * (hasValue ? 2 : 1) + size;
+  return (
+    HEAD_BYTES + (expiresAt === 0 ? 0 : TIME_BYTES) + ownerBytes + lockBytes + LENGTH_BYTES * (hasValue ? 2 : 1) + size
+  );
 }
 
 export function writeState(state: State, bytes: Uint8Array, start: number): void {
@@ -118,6 +117,7 @@ export function writeState(state: State, bytes: Uint8Array, start: number): void
     at += TIME_BYTES;
   }
   if (owner !== null) at = writeOwner(bytes, at, owner);
+  if (state.intent !== null) at = writeIntent(bytes, at, state.intent);
   at = writeBlock(bytes, at, state.window.bytes);
   if (value !== null) writeBlock(bytes, at, value);
 }
@@ -148,6 +148,8 @@ function unpack(bytes: Uint8Array): State {
     owner = readOwner(bytes, at);
     at += 1 + bytes[at]! + INCARNATION_BYTES;
   }
+  const intent = (flags & HAS_INTENT) === 0 ? null : readIntent(bytes, at);
+  if (intent !== null) at += intentBytes(intent);
   const windowAt = at + LENGTH_BYTES;
   const windowEnd = endOfBlock(bytes, at);
   const hasValue = (flags & HAS_VALUE) !== 0;
@@ -161,6 +163,7 @@ function unpack(bytes: Uint8Array): State {
     blind: (flags & BLIND) !== 0,
     weak: (flags & WEAK) !== 0,
     windowFloor: readTime(bytes, FLOOR_AT),
+    intent,
   } as const;
   return new State(head, { bytes, windowAt, windowEnd, valueAt: hasValue ? windowEnd + LENGTH_BYTES : -1 });
 }
@@ -171,6 +174,7 @@ function flagsOf(state: State): number {
     (state.encoding === 'msgpack' ? MSGPACK : 0) |
     (state.expiresAt === 0 ? 0 : EXPIRES) |
     (state.owner === null ? 0 : HAS_OWNER) |
+    (state.intent === null ? 0 : HAS_INTENT) |
     (state.blind ? BLIND : 0) |
     (state.weak ? WEAK : 0)
   );

@@ -32,6 +32,7 @@ export interface ProcessStatus {
   /** The Admin service does not report `mended`. */
   readonly repair?: (Omit<NodeReadiness['repair'], 'mended'> & { readonly mended?: number }) | undefined;
   readonly zones?: NodeReadiness['zones'];
+  readonly transactions?: NodeReadiness['transactions'];
 }
 
 export interface ClusterStatus extends Pick<ClusterFile['topology'], 'name' | 'replicas' | 'policy'> {
@@ -62,7 +63,7 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
       reason: readiness.reason,
       peers: [],
     };
-  const { ready, reason, phase, joining, peers, stand: policy, repair, zones } = readiness;
+  const { ready, reason, phase, joining, peers, stand: policy, repair, zones, transactions } = readiness;
   return {
     id,
     address,
@@ -77,5 +78,6 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
     policy,
     repair,
     zones,
+    transactions,
   };
 }

@@ -37,5 +37,6 @@ function statusOf({ id, address, report, problem }: NodeStatus, http = ''): Proc
     policy: { ...policyStatusFromReport(report), settlingProgress },
     repair: { hints, treesComplete, keysScanned, comparing: comparing || null, progress, conflicts },
     zones: members.zones && zoneStatuses(members, available),
+    transactions: members.transactions || undefined,
   };
 }

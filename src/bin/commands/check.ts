@@ -45,7 +45,7 @@ export function setup(command: Command): void {
     )
     .option(
       '--budget <n>',
-      'maximum states to search per key before reporting "undecided"',
+      'maximum states to search per key or group of keys before reporting "undecided"',
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
     )
     .option('--html <file>', 'write the timeline of the first counterexample as an HTML page')

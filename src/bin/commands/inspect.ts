@@ -32,6 +32,7 @@ async function inspect(key: string, options: NodesOptions, output: Output): Prom
     textTable(['replica', 'state', 'value', 'version', 'expires'], rows, output.style),
     '',
     summary,
+    ...replicas.flatMap(({ node, lock }) => (lock ? `The copy on ${node} is locked by a transaction (${lock}).` : [])),
     ...replicas.flatMap(({ problem }) => problem ?? []),
   );
   const isMissing = verdict === 'converged' && replicas.every(({ copy }) => copy?.content !== 'value');

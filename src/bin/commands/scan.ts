@@ -1,25 +1,22 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults.js';
-import { invalidArgument } from '../../core/errors.js';
 import { toJson } from '../../core/json-value.js';
-import type { Client, Page, PageOptions, ScanItem } from '../../index.js';
+import type { Client, PageOptions, Pagination, ScanItem } from '../../index.js';
 import { addClient, wholeNumber, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
 import { formatLine } from '../ndjson.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { truncateLine } from '../terminal/terminal-text.js';
+import { addRange, prefixOf, type RangeFlags } from '../range-arguments.js';
 
 /** Upper bound for `--limit`, because all items are buffered in memory before printing. */
 const ITEMS_MAX = 100_000;
 /** Fallback width if the terminal does not report one. */
 const COLUMNS = 80;
 
-interface ScanOptions extends ClientFlags {
-  readonly prefix?: string | undefined;
-  readonly from?: string | undefined;
-  readonly to?: string | undefined;
+interface ScanOptions extends ClientFlags, RangeFlags {
   readonly reverse?: boolean | undefined;
   readonly limit: number;
   readonly cursor?: string | undefined;
@@ -27,12 +24,16 @@ interface ScanOptions extends ClientFlags {
   readonly keysOnly?: boolean | undefined;
 }
 
+interface Listing {
+  readonly keys: readonly string[];
+  /** Empty with `--keys-only`. */
+  readonly items: readonly ScanItem[];
+  readonly pagination: Pagination;
+}
+
 export function setup(command: Command): void {
-  addClient(command.argument('[prefix]', 'list only keys with this prefix'))
+  addRange(addClient(command), 'list')
     .option('--keys-only', 'print one key per line, without values')
-    .option('--prefix <text>', 'the same as the prefix argument')
-    .option('--from <key>', 'start of the key range (inclusive)')
-    .option('--to <key>', 'end of the key range (exclusive)')
     .option('--reverse', 'list keys in descending order')
     .option('--limit <number>', 'maximum number of keys to list', wholeNumber(1, ITEMS_MAX), PAGE_ITEMS)
     .option('--cursor <cursor>', 'resume an earlier scan that had the same options')
@@ -45,7 +46,7 @@ export function setup(command: Command): void {
       'after',
       example(
         'scan user/ --limit 100',
-        'scan --prefix user/ --keys-only | wc -l',
+        'scan --prefix user/ --keys-only',
         'scan --prefix user/ --limit 100 --cursor AQEAAAAA…',
         'scan --from 2024 --to 2025 --reverse --json',
       ),
@@ -58,19 +59,17 @@ export function setup(command: Command): void {
 }
 
 async function scan(prefix: string | undefined, flags: ScanOptions, output: Output): Promise<void> {
-  const options = { ...flags, prefix: prefix ?? flags.prefix };
-  if (flags.prefix !== undefined && flags.prefix !== options.prefix)
-    throw invalidArgument('The prefix argument and --prefix differ. Give only one of them.');
-  const { items, pagination } = await withClient(options, (client) => readItems(client, options));
+  const options = { ...flags, prefix: prefixOf(prefix, flags) };
+  const { keys, items, pagination } = await withClient(options, (client) => readItems(client, options));
   if (output.json) {
-    const shown = options.keysOnly === true ? { keys: items.map(({ key }) => key) } : { items: items.map(documentOf) };
+    const shown = options.keysOnly === true ? { keys } : { items: items.map(documentOf) };
     output.result({ ...shown, pagination: { ...pagination, nextCursor: pagination.nextCursor ?? null } });
     return;
   }
-  const text = linesOf(items, options.keysOnly === true).join('');
+  const text = (options.keysOnly === true ? keys.map((key) => `${key}\n`) : linesOf(items)).join('');
   if (!process.stdout.write(text)) await once(process.stdout, 'drain');
   const { nextCursor, level } = pagination;
-  const count = `${items.length} ${items.length === 1 ? 'item' : 'items'} at ${level}`;
+  const count = `${keys.length} ${keys.length === 1 ? 'item' : 'items'} at ${level}`;
   output.note(nextCursor === undefined ? `${count}; end of scan` : `${count}; continue with --cursor ${nextCursor}`);
 }
 
@@ -78,24 +77,27 @@ function documentOf(item: ScanItem): object {
   return { ...item, value: toJson(item.value) };
 }
 
-/** Formats one line per item. On a terminal, lines with values are truncated to its width. */
-function linesOf(items: readonly ScanItem[], keysOnly: boolean): string[] {
-  const lines = items.map((item) => (keysOnly ? `${item.key}\n` : formatLine(item)));
+/** Formats one line per item. On a terminal, lines are truncated to its width. */
+function linesOf(items: readonly ScanItem[]): string[] {
+  const lines = items.map((item) => formatLine(item));
   const { isTTY, columns } = process.stdout;
-  return isTTY && !keysOnly ? lines.map((line) => `${truncateLine(line.trimEnd(), columns || COLUMNS)}\n`) : lines;
+  return isTTY ? lines.map((line) => `${truncateLine(line.trimEnd(), columns || COLUMNS)}\n`) : lines;
 }
 
 /** Reads pages until the limit is reached or no cursor is returned. A short page does not end the scan. */
-async function readItems(client: Client, options: ScanOptions): Promise<Page> {
+async function readItems(client: Client, options: ScanOptions): Promise<Listing> {
   const { prefix, from, to, reverse, level, limit } = options;
   const range: PageOptions = { prefix, from, to, reverse, level };
+  const keys: string[] = [];
   const items: ScanItem[] = [];
   let begin: PageOptions = { cursor: options.cursor, offset: options.offset };
   for (;;) {
-    const page = await client.page({ ...range, ...begin, limit: Math.min(limit - items.length, PAGE_ITEMS_MAX) });
-    items.push(...page.items);
+    const next = { ...range, ...begin, limit: Math.min(limit - keys.length, PAGE_ITEMS_MAX) };
+    const page = await (options.keysOnly === true ? client.pageKeys(next) : client.page(next));
+    if ('items' in page) items.push(...page.items);
+    keys.push(...('items' in page ? page.items.map(({ key }) => key) : page.keys));
     const { nextCursor } = page.pagination;
-    if (nextCursor === undefined || items.length === limit) return { items, pagination: page.pagination };
+    if (nextCursor === undefined || keys.length === limit) return { keys, items, pagination: page.pagination };
     begin = { cursor: nextCursor };
   }
 }

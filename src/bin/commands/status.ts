@@ -11,6 +11,7 @@ import type { Output, Style } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
 import { zoneLines } from '../terminal/zone-lines.js';
 import type { NodeTopology } from '../../core/cluster-file/topology.js';
+import { TRANSACTION_LINES, transactionStatusOf } from '../cluster/transaction-status.js';
 
 const EXIT_CODES_OF_STATUS = `
 This command overrides the general exit codes:
@@ -30,7 +31,12 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const cluster = usesClusterFile(options) ? await locateCluster(options) : undefined;
   const { name, replicas, reports, policy: configured } = await clusterStatus(cluster, options, output);
   const { zones } = bestConnected(reports);
-  const nodes = reports.map(({ zones: _zones, ...node }) => ({ ...node, zone: zoneOf(zones, node.id) }));
+  const nodes = reports.map(({ zones: _zones, transactions: _transactions, ...node }) => ({
+    ...node,
+    zone: zoneOf(zones, node.id),
+  }));
+  const running = reports.filter(({ state }) => state === 'up');
+  const transactions = running.length === 0 ? null : transactionStatusOf(running.map((node) => node.transactions));
   const survivesZoneLoss = zones?.every(({ survivesLoss }) => survivesLoss);
   const policyState = latestPolicyStatus(nodes.map(({ policy }) => policy));
   const { policy, epoch, settled } = policyState ?? { policy: configured, epoch: null, settled: null };
@@ -46,10 +52,12 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
       nodes,
       zones,
       survivesZoneLoss,
+      transactions,
     },
     `${output.style.bold(name)}  ${policy}${claim}, ${replicas} replicas of each key`,
     table(nodes, output.style),
     ...zoneLines(zones, output.style),
+    ...(transactions === 'enabled' || transactions === 'disabled' ? [TRANSACTION_LINES[transactions]] : []),
   );
   if (cluster !== undefined) await warnAboutFile(cluster, bestConnected(reports), output);
   for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);

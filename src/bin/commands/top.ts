@@ -58,7 +58,7 @@ async function top(options: TopOptions, output: Output): Promise<void> {
     return { snapshot, lines: topView(snapshot, output.style, options.details === true) };
   };
   try {
-    await waitUntil(() => watch.isWhole, FIRST_SAMPLES_MS);
+    await waitUntil(() => watch.isComplete, FIRST_SAMPLES_MS);
     if (watch.accessError !== undefined) throw watch.accessError;
     if (options.once === true) return showOnce(nextFrame(), output);
     await showUntilStopped(nextFrame, output);

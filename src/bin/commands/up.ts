@@ -8,7 +8,7 @@ import { ProxiedLinks } from '../../../chaos/proxied-links.js';
 import { TYPICAL } from '../../../chaos/zone-latency.js';
 import { plannedZoneSettings, readZoneSettings } from '../../../chaos/zone-settings.js';
 import { plannedTopology } from '../../../cluster/planned-topology.js';
-import { Janitor } from '../../../cluster/processes/orphan-cleanup.js';
+import { OrphanCleanup } from '../../../cluster/processes/orphan-cleanup.js';
 import type { NodeChild } from '../../../cluster/processes/node-child.js';
 import type { MovedPort } from '../../../cluster/processes/ports.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
@@ -159,10 +159,10 @@ async function upDetached(file: string, options: UpOptions, output: Output): Pro
 }
 
 async function upInForeground(file: string, options: UpOptions, output: Output): Promise<void> {
-  const janitor = options.chaos === true ? new Janitor(undefined) : undefined;
+  const cleanup = options.chaos === true ? new OrphanCleanup(undefined) : undefined;
   try {
     await supervise(output, async (supervisor) => {
-      const parent = { spawned: supervisor.spawned, janitor };
+      const parent = { spawned: supervisor.spawned, cleanup };
       const { cluster, children, links } = await start(file, options, output, parent);
       await restorePolicyAfterTour(cluster, output);
       const console = await openConsole(cluster, links, options, output);
@@ -182,9 +182,9 @@ async function upInForeground(file: string, options: UpOptions, output: Output):
     });
   } finally {
     // Stop the proxies last, because the nodes use them while shutting down.
-    const cluster = janitor === undefined ? undefined : await readClusterFile(file);
+    const cluster = cleanup === undefined ? undefined : await readClusterFile(file);
     if (cluster !== undefined) await endProxies(cluster);
-    await janitor?.finish();
+    await cleanup?.finish();
   }
 }
 
@@ -254,7 +254,7 @@ interface Started extends StartedCluster {
 /** Hooks that tie child processes to this process's lifetime. Omitted with --detach. */
 interface Parent {
   readonly spawned: (child: NodeChild) => void;
-  readonly janitor: Janitor | undefined;
+  readonly cleanup: OrphanCleanup | undefined;
 }
 
 async function start(file: string, options: UpOptions, output: Output, parent?: Parent): Promise<Started> {
@@ -290,7 +290,7 @@ async function linksFor(
   const folder = resolve(dirname(file));
   const zones = plannedZoneSettings(folder, topology, options);
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  return ProxiedLinks.open({ folder, janitor: parent?.janitor, zones });
+  return ProxiedLinks.open({ folder, cleanup: parent?.cleanup, zones });
 }
 
 function describe(report: ClusterReport & { zoneLatency: ZoneLatencyReport | undefined }, output: Output): string[] {

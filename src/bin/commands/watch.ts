@@ -10,6 +10,7 @@ import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
 interface WatchCommandOptions extends ClientFlags {
+  readonly key?: string | undefined;
   readonly snapshot?: boolean | undefined;
   readonly cursor?: string | undefined;
 }
@@ -17,9 +18,13 @@ interface WatchCommandOptions extends ClientFlags {
 export function setup(command: Command): void {
   addClient(command)
     .argument('[prefix]', 'key prefix to watch (default: all keys)')
+    .option('--key <key>', 'watch one key instead of a prefix')
     .option('--snapshot', 'print the current values before the changes')
     .option('--cursor <cursor>', 'resume an earlier watch of the same prefix; cursors are valid for three hours')
-    .addHelpText('after', example('watch user/', 'watch user/ --snapshot --json', 'watch user/ --cursor WzE2…'))
+    .addHelpText(
+      'after',
+      example('watch user/', 'watch --key user/1', 'watch user/ --snapshot --json', 'watch user/ --cursor WzE2…'),
+    )
     .addHelpText(
       'after',
       '\nThe latest value of each key is always delivered; intermediate values may be\nskipped. With --json, each line includes its cursor.',
@@ -32,12 +37,11 @@ async function watch(prefix: string | undefined, options: WatchCommandOptions, o
   void waitForStopSignal().then(() => end.abort());
   let last: string | undefined;
   await withClient(options, async (client) => {
-    const { snapshot, cursor } = options;
-    const watched = client.watch({ prefix, snapshot, cursor, signal: end.signal });
+    const { key, snapshot, cursor } = options;
+    const watched = client.watch({ key, prefix, snapshot, cursor, signal: end.signal });
     await watched.begun.catch(() => undefined);
-    output.note(
-      `Watching ${prefix === undefined ? 'every key' : `keys that begin with ${JSON.stringify(prefix)}`}; Ctrl-C ends it`,
-    );
+    const range = prefix === undefined ? 'every key' : `keys that begin with ${JSON.stringify(prefix)}`;
+    output.note(`Watching ${key === undefined ? range : `the key ${JSON.stringify(key)}`}; Ctrl-C ends it`);
     for await (const change of watched) {
       last = change.cursor;
       if (!process.stdout.write(lineOf(change, output))) await once(process.stdout, 'drain');

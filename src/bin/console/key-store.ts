@@ -29,7 +29,7 @@ export function keyStoreOf(
     },
     get: async (key) => {
       const { found, value, version } = await (await connected()).get(key, { level: 'ONE', allowStale: true });
-      return found ? { value, version: version! } : undefined;
+      return found ? { value, version } : undefined;
     },
     inspect: (key) => inspectKey(pool, addresses, key),
     compareAndSet: async (key, value, expect, ttlMs) => {

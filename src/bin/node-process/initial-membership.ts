@@ -1,5 +1,5 @@
 /** Derives a node's view of the membership from its stored metadata and the cluster file. */
-import { memberAddress, zonesIn, type Topology } from '../../core/cluster-file/topology.js';
+import { memberAddress, nodeNamed, zonesIn, type Topology } from '../../core/cluster-file/topology.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import type { Layout } from '../../core/members/rebalance-plan.js';
 import type { Node } from '../../node/node.js';
@@ -13,6 +13,10 @@ import {
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
 import type { Store } from '../../ports/store.js';
+import { supportsFeature } from '../../core/wire-version.js';
+import { localNodeVersion } from './node-version.js';
+import type { Log } from '../../ports/log.js';
+import { readNodeMetadata } from './node-store.js';
 
 export type Cluster = NodeOptions['cluster'];
 
@@ -40,11 +44,24 @@ export function configOfFile({ nodes, replicas }: Topology): MembershipConfig {
   return initialConfigOf({ nodes: ids, replicas, zones: zonesIn({ nodes }), addresses: addressesIn(nodes) });
 }
 
+/** Reads the node's stored metadata, and completes it for a node that starts for the first time. */
+export async function startingMetadata(
+  store: Store,
+  { self, topology, log }: { readonly self: ProcessId; readonly topology: Topology; readonly log: Log },
+): Promise<PersistentMetadata> {
+  const memory = await readNodeMetadata(store, topology.policy);
+  const config = await startingConfig(topology, memory, store);
+  const { zone } = nodeNamed(topology, self.node);
+  if (zone !== undefined && zone !== (config.layout?.goal ?? config.layout)?.zones?.[self.node])
+    log.warn({ zone }, 'The zone in the cluster file is not in effect; apply it with "fulcrum zones --apply"');
+  return { ...memory, membershipConfig: config, isNewCluster: await startsAsNewCluster(memory, store) };
+}
+
 /**
  * Returns the membership configuration to start with. The cluster file's zones apply only to an empty node, because
  * existing keys were placed without them (docs/protocol.md rule 23a).
  */
-export async function startingConfig(
+async function startingConfig(
   topology: Topology,
   { membershipConfig }: PersistentMetadata,
   store: Store,
@@ -52,10 +69,20 @@ export async function startingConfig(
   const isStored = membershipConfig !== INITIAL_MEMBERSHIP_CONFIG;
   if (isStored || zonesIn(topology) === undefined) return withListedAddresses(membershipConfig, topology);
   // Store format 2 has records but no membership configuration.
-  const isEmpty = await new Promise<boolean>((resolve, reject) => {
+  return (await isEmpty(store)) ? configOfFile(topology) : membershipConfig;
+}
+
+/** Whether the node may assume that its cluster is new, until a peer says otherwise (docs/protocol.md rule T13). */
+async function startsAsNewCluster({ isNewCluster, log }: PersistentMetadata, store: Store): Promise<boolean> {
+  if (!isNewCluster || !supportsFeature('transactions', localNodeVersion().wireVersion)) return false;
+  // Store format 2 has records but no WAL id.
+  return log !== undefined || isEmpty(store);
+}
+
+function isEmpty(store: Store): Promise<boolean> {
+  return new Promise((resolve, reject) => {
     store.scan('', 1, (error, page) => (error === null ? resolve(page.entries.length === 0) : reject(error)));
   });
-  return isEmpty ? configOfFile(topology) : membershipConfig;
 }
 
 /** Replaces stored addresses with the cluster file's, because a joining node writes its own file from them. */

@@ -43,10 +43,10 @@ import type { Tls } from '../../ports/tls.js';
 import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
 import { checkWireVersionFor, localNodeVersion, valueFilesAt } from './node-version.js';
-import { openNodeStore, readNodeMetadata, type NodeStoreOptions } from './node-store.js';
+import { openNodeStore, type NodeStoreOptions } from './node-store.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
-import { clusterOf, dialledBy, helloOf, startingConfig, type Cluster } from './initial-membership.js';
+import { clusterOf, dialledBy, helloOf, startingMetadata, type Cluster } from './initial-membership.js';
 import { listening, opened } from '../cluster/start-failure.js';
 
 interface AssemblyOptions {
@@ -149,7 +149,7 @@ export class NodeAssembly {
     const store = await this.#openStore();
     this.#startup.reached({ step: 'opening the gRPC port' });
     const memory = await opened(this.#loadMetadata(store));
-    checkWireVersionFor(memory.membershipConfig.layout);
+    checkWireVersionFor(memory.membershipConfig);
     const cluster = clusterOf(topology, memory, folder);
     const links: GrpcLinks = this.#links(() => node);
     this.#refusals = () => links.refusals;
@@ -225,13 +225,8 @@ export class NodeAssembly {
 
   /** Loads the node's persistent metadata, flagging possible data loss if the store was corrupt. */
   async #loadMetadata(store: Store): Promise<PersistentMetadata> {
-    const { self, topology, log } = this.#options;
-    const memory = await readNodeMetadata(store, topology.policy);
-    const config = await startingConfig(topology, memory, store);
-    const { zone } = nodeNamed(topology, self.node);
-    if (zone !== undefined && zone !== (config.layout?.goal ?? config.layout)?.zones?.[self.node])
-      log.warn({ zone }, 'The zone in the cluster file is not in effect; apply it with "fulcrum zones --apply"');
-    return { ...memory, membershipConfig: config, lossEvidence: memory.lossEvidence ?? this.#lossEvidence };
+    const memory = await startingMetadata(store, this.#options);
+    return { ...memory, lossEvidence: memory.lossEvidence ?? this.#lossEvidence };
   }
 
   #links(node: () => Node): GrpcLinks {
@@ -242,6 +237,7 @@ export class NodeAssembly {
       software: localNodeVersion(),
       epochs: () => node().epochs,
       members: () => node().layout,
+      hasTransactions: () => node().transactionStatus === 'enabled',
       dial: () => dialledBy(self.node, this.#options.present()),
       tls,
       secret,
@@ -267,6 +263,7 @@ export class NodeAssembly {
       cacheBytesMax: defaultCacheBytes(),
       memoryScale: this.#memoryScale,
       transport: links,
+      wireVersion: links.versions.wireVersion,
       log,
       isWalIntact: this.#isIntact,
       onVote: () => this.#stamper?.start(),

@@ -39,7 +39,7 @@ export async function openNodeStore({
   valueFiles,
   ...options
 }: NodeStoreOptions): Promise<WalStore> {
-  const store = await openLevelStore({ ...tuning, folder: join(folder, 'store'), compaction, valueFiles });
+  const store = await openLevelStore({ ...tuning, folder: join(folder, 'store'), compaction, valueFiles, mayConvert });
   const logFolder = join(folder, 'log');
   try {
     const disk = await openLogFiles(logFolder);
@@ -53,6 +53,11 @@ export async function openNodeStore({
     await store.close();
     throw openFailure(logFolder, error);
   }
+}
+
+/** No older release can open a store with transactions, so converting it would only delay the node's refusal to start. */
+async function mayConvert(store: Store): Promise<boolean> {
+  return !(await readNodeMetadata(store, 'PC/EC')).membershipConfig.transactions;
 }
 
 /** Reads the node's persistent metadata about itself and its peers. */

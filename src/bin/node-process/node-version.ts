@@ -3,7 +3,8 @@ import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN, type SoftwareVersi
 import { StartFailure } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
 import type { NodeStoreOptions } from './node-store.js';
-import { usesZones, type Layout } from '../../core/members/rebalance-plan.js';
+import { usesZones } from '../../core/members/rebalance-plan.js';
+import type { MembershipConfig } from '../../core/members/membership-config.js';
 
 /**
  * Returns this node's release and highest wire version. FULCRUM_WIRE_VERSION caps the wire version during a rolling
@@ -18,11 +19,12 @@ export function localNodeVersion(held = process.env['FULCRUM_WIRE_VERSION']): So
   throw new StartFailure(NODE_EXIT.badConfiguration, 'INVALID_ARGUMENT', undefined, message);
 }
 
-/** Throws a {@link StartFailure} if the cluster has zones and this node is held at a wire version without them. */
-export function checkWireVersionFor(layout: Layout | null): void {
+/** Throws a {@link StartFailure} if this node is held at a wire version without the cluster's zones or transactions. */
+export function checkWireVersionFor({ layout, transactions }: MembershipConfig): void {
   const { wireVersion } = localNodeVersion();
-  if (!usesZones(layout) || supportsFeature('zones', wireVersion)) return;
-  const message = `The cluster has zones, which wire version ${wireVersion} lacks. Nothing was started. Unset FULCRUM_WIRE_VERSION.`;
+  const feature = transactions ? 'transactions' : usesZones(layout) ? 'zones' : undefined;
+  if (feature === undefined || supportsFeature(feature, wireVersion)) return;
+  const message = `The cluster has ${feature}, which wire version ${wireVersion} lacks. Nothing was started. Unset FULCRUM_WIRE_VERSION.`;
   throw new StartFailure(NODE_EXIT.badConfiguration, 'INVALID_ARGUMENT', undefined, message);
 }
 

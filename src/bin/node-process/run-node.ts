@@ -11,7 +11,7 @@ import { clusterSecret } from '../../adapters/cluster-file/cluster-secret.js';
 import { nodeTls } from '../../adapters/cluster-file/tls-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
 import { machineMemoryBytes, memoryScale } from '../../adapters/system/machine-memory.js';
-import { interned } from '../../adapters/wire/packed-fields.js';
+import { interned } from '../../core/register/interned-incarnations.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';

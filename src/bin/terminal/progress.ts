@@ -12,19 +12,19 @@ const SILENT: Progress = { update: () => undefined, stop: () => undefined };
 /** Starts a progress bar, or a counter if `total` is unknown. Amounts are divided by `scale` and shown in `unit`. */
 export function startProgress(title: string, total: number | undefined, unit: string, scale = 1): Progress {
   if (!process.stderr.isTTY) return SILENT;
-  const whole = total ?? Number.MAX_SAFE_INTEGER;
+  const max = total ?? Number.MAX_SAFE_INTEGER;
   const format =
     total === undefined
       ? `${title}  {shown} ${unit}`
-      : `${title} {bar} {percentage}%  {shown} of {whole} ${unit}  {eta_formatted} left`;
+      : `${title} {bar} {percentage}%  {shown} of {shownTotal} ${unit}  {eta_formatted} left`;
   const bar = new cliProgress.SingleBar(
     { format, stream: process.stderr, hideCursor: true, clearOnComplete: true, etaBuffer: 50 },
     cliProgress.Presets.shades_classic,
   );
   const shown = (amount: number): string => (scale === 1 ? String(amount) : (amount / scale).toFixed(1));
-  bar.start(whole, 0, { shown: shown(0), whole: shown(whole) });
+  bar.start(max, 0, { shown: shown(0), shownTotal: shown(max) });
   return {
-    update: (done) => bar.update(Math.min(done, whole), { shown: shown(done) }),
+    update: (done) => bar.update(Math.min(done, max), { shown: shown(done) }),
     stop: () => bar.stop(),
   };
 }

@@ -15,10 +15,11 @@ import { CachedValues, type CachedValue } from './cached-values.js';
 import type { Waiter } from '../calls/calls.js';
 import { CacheCounters, type CacheStats } from './cache-counters.js';
 import { toFetchResult, type FetchResult } from './fetch-result.js';
-import { hitReceipt, type GetResult, type MutateResult } from '../results.js';
+import { hitReceipt, type GetResult, type MutateResult, type OrPlain } from '../results.js';
 import { unlessAborted } from '../calls/aborts.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import * as failures from '../failures.js';
+import { RecentWrites } from '../nodes/recent-writes.js';
 
 /**
  * The origin of a near cache result.
@@ -31,11 +32,14 @@ import * as failures from '../failures.js';
  */
 export type CacheSource = 'cache' | 'refreshing' | 'revalidated' | 'cluster' | 'shared' | 'fallback';
 
-export interface CachedResult<T = unknown> extends GetResult<T> {
+export interface CachedResult<T = unknown, Found extends boolean = boolean> extends GetResult<T, Found> {
   readonly source: CacheSource;
   /** Milliseconds since this client requested or wrote the value; 0 if this call sent the request. */
   readonly ageMs: number;
 }
+
+/** If `found` is true, `value` and `version` are defined. */
+export type CachedReadResult<T = unknown> = CachedResult<T, true> | CachedResult<T, false>;
 
 interface HeldValue {
   /** The cached version, or undefined if the key never had a value. */
@@ -50,6 +54,7 @@ export interface CachedGetOptions extends CallOptions {
 }
 
 const CACHED_GET: OptionNames<CachedGetOptions> = { ...CALL, maxAgeMs: true };
+const AFTER_COMMIT = { level: 'QUORUM', allowStale: true } as const;
 
 interface NearCacheDeps {
   readonly clock: Clock;
@@ -96,6 +101,7 @@ export class NearCache {
   /** The in-flight reads of each key, oldest first. */
   readonly #pendingReads = new Map<string, Set<PendingRead>>();
   readonly #writing = new Map<string, PendingWrites>();
+  readonly #committed = new RecentWrites();
   readonly #counters = new CacheCounters();
 
   /** Internal: use the `nearCache` option of `connect`. */
@@ -106,7 +112,10 @@ export class NearCache {
   }
 
   /** Reads a key through the cache. Rejects like `client.get` unless `fallbackMs` allows a stale value. */
-  async get<T = unknown>(key: string, options: CachedGetOptions = {}): Promise<CachedResult<T>> {
+  async get<T = unknown, Known extends string = ''>(
+    key: string,
+    options: CachedGetOptions = {},
+  ): Promise<CachedReadResult<T> | OrPlain<CachedResult<T>, Known>> {
     checkOptions('nearCache.get', options, CACHED_GET, this.#deps.dispatch.warn);
     checkKey(key);
     const signal = signalOf(options);
@@ -135,7 +144,9 @@ export class NearCache {
   }
 
   /** Returns a fresh cached value synchronously, or undefined if there is none. */
-  fresh<T = unknown>(key: string): CachedResult<T> | undefined {
+  fresh<T = unknown, Known extends string = ''>(
+    key: string,
+  ): CachedReadResult<T> | OrPlain<CachedResult<T>, Known> | undefined {
     const nowMs = this.#deps.clock.monotonicMs();
     const known = this.#unexpired(key, nowMs);
     if (known === undefined || !isFresh(nowMs - known.atMs, this.#settings.maxAgeMs)) return undefined;
@@ -183,12 +194,7 @@ export class NearCache {
     // another process may have made long ago.
     const isExpiryKnown = ttlMs === 0 || (ttlMs !== KEEP_EXPIRY && !hasOpId);
     const expiresAtMs = ttlMs > 0 ? this.#deps.nodes.clusterClock.estimateMs(startedMs) + ttlMs : undefined;
-    this.#values.delete(key);
-    this.#invalidateReads(key);
-    const writing = this.#writing.get(key) ?? { count: 0, isMixed: false };
-    writing.count += 1;
-    writing.isMixed ||= writing.count > 1;
-    this.#writing.set(key, writing);
+    const writing = this.#startWrite(key);
     return {
       resolve: (result, reply) => {
         const { superseded, replayed } = (reply as MutateReply).receipt;
@@ -202,6 +208,27 @@ export class NearCache {
         waiter.reject(error);
       },
     };
+  }
+
+  /** Internal: called when this client starts to commit writes of these keys. Call the result when the commit ends. */
+  watchCommit(keys: readonly string[]): () => void {
+    const writes = keys.map((key) => ({ key, writing: this.#startWrite(key) }));
+    return () => {
+      for (const { key, writing } of writes) {
+        this.#wrote(key, writing);
+        this.#committed.add(key, this.#deps.clock.monotonicMs());
+      }
+    };
+  }
+
+  #startWrite(key: string): PendingWrites {
+    this.#values.delete(key);
+    this.#invalidateReads(key);
+    const writing = this.#writing.get(key) ?? { count: 0, isMixed: false };
+    writing.count += 1;
+    writing.isMixed ||= writing.count > 1;
+    this.#writing.set(key, writing);
+    return writing;
   }
 
   #mayRefresh(ageMs: number, options: CachedGetOptions): boolean {
@@ -263,7 +290,9 @@ export class NearCache {
   ): PendingRead {
     const { clock, dispatch } = this.#deps;
     const sentMs = clock.monotonicMs();
-    const asked = { level, knownVersion: known?.version };
+    // A commit is acknowledged before its keys are released. Until then, a read at ONE would cache the old value.
+    const mayBeLocked = level === 'ONE' && known === undefined && this.#committed.has(key, sentMs);
+    const asked = mayBeLocked ? AFTER_COMMIT : { level, knownVersion: known?.version };
     let settle!: { readonly resolve: (fetched: FetchResult) => void; readonly reject: (error: Error) => void };
     const answer = new Promise<FetchResult>((resolve, reject) => (settle = { resolve, reject }));
     const flight: PendingRead = { level, sentMs, answer, isOutdated: false };

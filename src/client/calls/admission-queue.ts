@@ -4,7 +4,7 @@
  */
 import { LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
-import { pageCost, reservePage } from '../../core/limits/page-cost.js';
+import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
 import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
 import { BacklogEstimator } from './backlog-estimator.js';
 import type { Call } from '../call.js';
@@ -112,6 +112,7 @@ export class AdmissionQueue {
 
   /** Records that an admitted call has to wait for a circuit breaker. */
   block(call: Call): void {
+    call.wasQueued = true;
     this.#blocked.add(call);
   }
 
@@ -167,7 +168,7 @@ export class AdmissionQueue {
   #costOf(call: Call, { burst }: Throttle): number {
     const { perByte, ratePerSecond } = this.options.throttle!;
     const { page } = call;
-    if (page?.hasValues !== true) return 1 + call.payloadBytes * perByte;
+    if (page?.hasValues !== true) return keysCost(call.keyCount, call.payloadBytes * perByte, burst);
     const { items, tokens } = reservePage(page.limit, { burst, ratePerSecond }, perByte);
     page.limit = items;
     page.reservedTokens = tokens;

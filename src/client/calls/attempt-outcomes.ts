@@ -53,10 +53,10 @@ export function report(attempt: Attempt, verdict: AttemptOutcome, nowMs: number,
       // Clear the node's "no quorum" mark only after the mark has expired. A success that arrives sooner may have been
       // produced before the node lost its quorum.
       if (nowMs >= channel.cutOffUntilMs) channel.cutOffUntilMs = -Infinity;
-      // Time spent waiting for a reservation says nothing about the node's speed.
-      if (call.isReserving) channel.load.abandoned();
+      // Time spent waiting for a reservation or a lock says nothing about the node's speed.
+      if (call.waitsAtPrimary) channel.load.abandoned();
       else channel.load.answered(latencyMs, nowMs);
-      if (attempt.previous === null && !call.isReserving) hedging.observe(call, latencyMs, nowMs);
+      if (attempt.previous === null && !call.waitsAtPrimary) hedging.observe(call, latencyMs, nowMs);
       return true;
     case 'refused':
       lease.succeed(nowMs);
@@ -65,7 +65,7 @@ export function report(attempt: Attempt, verdict: AttemptOutcome, nowMs: number,
     case 'failed':
       lease.fail(nowMs);
       channel.load.answered(latencyMs, nowMs);
-      if (attempt.previous === null) hedging.observe(call, latencyMs, nowMs);
+      if (attempt.previous === null && !call.waitsAtPrimary) hedging.observe(call, latencyMs, nowMs);
       return true;
     case 'lost':
       lease.fail(nowMs);

@@ -9,10 +9,10 @@ import { isLarge } from './admission-queue.js';
  * the timeout.
  */
 const ANSWER_MARGIN_MS = 50;
-/** The attempt timeout of a read that waits for other clients' reservations. */
-const RESERVING_TIMEOUT_MS = 8_000;
-/** The share of its remaining time that such a read may use. The rest is left for another node. */
-const RESERVING_SHARE = 0.7;
+/** The attempt timeout of a call that waits for other clients' reservations or locks. */
+const WAITING_TIMEOUT_MS = 8_000;
+/** The share of its remaining time that such a call may use. The rest is left for another node. */
+const WAITING_SHARE = 0.7;
 
 /**
  * Returns the timeout of a new attempt, in milliseconds. A large write gets extra time for all large values in flight.
@@ -20,7 +20,7 @@ const RESERVING_SHARE = 0.7;
  */
 export function timeoutForAttempt(call: Call, attemptTimeoutMs: number, leftMs: number, largeBytes: number): number {
   const waitLimitMs = scaledTimeoutMs(attemptTimeoutMs, 1, isLarge(call) ? largeBytes : 0);
-  if (call.isReserving) return Math.max(waitLimitMs, Math.min(leftMs * RESERVING_SHARE, RESERVING_TIMEOUT_MS));
+  if (call.waitsAtPrimary) return Math.max(waitLimitMs, Math.min(leftMs * WAITING_SHARE, WAITING_TIMEOUT_MS));
   return call.tries < RETRY_ATTEMPTS ? waitLimitMs : Math.max(waitLimitMs, leftMs);
 }
 

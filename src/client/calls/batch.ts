@@ -1,8 +1,8 @@
-/** Implements `getMany` and `putMany`. Each entry succeeds or fails independently. */
+/** Implements `getMany`, `putMany` and `deleteMany`. Each entry succeeds or fails independently. */
 import { BacklogEstimator } from './backlog-estimator.js';
 import { captureOptions } from './copy-arguments.js';
 import { checkOptions } from '../../core/option-names.js';
-import { GET, PUT_MANY, type CallOptions, type GetOptions, type PutManyOptions } from './options.js';
+import { CALL, GET, PUT_MANY, type CallOptions, type GetOptions, type PutManyOptions } from './options.js';
 import { refuse } from './settings.js';
 import type { Waiter } from './calls.js';
 import type { Dispatch } from './dispatch.js';
@@ -12,7 +12,7 @@ import { checkTtl } from './writes.js';
 import { FulcrumError } from '../../core/errors.js';
 import { entryWrite, type EntryWrite, type PutEntry } from './put-entry.js';
 
-/** The result or error for one key of a `getMany` or `putMany` call. */
+/** The result or error for one key of a `getMany`, `putMany` or `deleteMany` call. */
 export type Entry<R> =
   | { readonly key: string; readonly ok: true; readonly result: R; readonly error: undefined }
   | { readonly key: string; readonly ok: false; readonly result: undefined; readonly error: FulcrumError };
@@ -132,6 +132,21 @@ export function putMany(
     dispatch.mutate(keys[index]!, mutation, own, deadline.deadlineMs, waiter);
   };
   return runBatch(keys, start, deadline);
+}
+
+export function deleteMany(
+  dispatch: Dispatch,
+  keys: readonly string[],
+  options: CallOptions,
+): Promise<Entry<MutateResult>[]> {
+  if (!isList(keys)) refuse('deleteMany takes an array of keys');
+  checkOptions('deleteMany', options, CALL, dispatch.warn);
+  const captured = captureOptions(options, CALL);
+  const deadline = checked(dispatch, captured);
+  const ownKeys = [...keys];
+  const start: StartEntry<MutateResult> = (index, waiter) =>
+    dispatch.mutate(ownKeys[index]!, { kind: 'delete', expect: null }, captured, deadline.deadlineMs, waiter);
+  return runBatch(ownKeys, start, deadline);
 }
 
 function writeOrError(dispatch: Dispatch, entry: unknown, ttlMs: number | undefined): EntryWrite | FulcrumError {

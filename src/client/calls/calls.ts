@@ -69,7 +69,7 @@ export class GetCall extends Call {
     return this.read.level;
   }
 
-  override get isReserving(): boolean {
+  override get waitsAtPrimary(): boolean {
     return this.read.reservation !== undefined;
   }
 
@@ -118,6 +118,10 @@ export class MutateCall extends Call {
 
   override get isNamed(): boolean {
     return this.write.name !== null;
+  }
+
+  override get expectsAbsent(): boolean {
+    return this.write.mutation.expect === 'absent';
   }
 
   get operation(): string {
@@ -237,7 +241,7 @@ export class ScanCall extends Call {
   }
 
   override newestTimeIn(reply: Reply): Micros {
-    return reply.kind === 'page' ? reply.items.reduce((time, item) => Math.max(time, newestTime(item)), 0) : 0;
+    return newestTimeOf(reply);
   }
 
   required(): number {
@@ -257,7 +261,7 @@ export class ListCall extends Call {
     private readonly range: KeyRange,
     private readonly limit: number,
     /** The membership epoch and consistency level of the scan that this page belongs to. */
-    private readonly whole: { readonly members: number; readonly level: Level },
+    private readonly consistency: { readonly members: number; readonly level: Level },
     private readonly waiter: Waiter<KeyPage>,
   ) {
     super('', deadlineMs, 0, target, 'list');
@@ -270,7 +274,7 @@ export class ListCall extends Call {
 
   request(timeoutMs: number): Request {
     const { from, to, reverse } = this.range;
-    return { kind: 'list', from, to, reverse, limit: this.limit, ...this.whole, timeoutMs };
+    return { kind: 'list', from, to, reverse, limit: this.limit, ...this.consistency, timeoutMs };
   }
 
   answer(reply: Reply): boolean {
@@ -293,4 +297,10 @@ export class ListCall extends Call {
  */
 function newestTime({ version, accepted }: ValueReply | MutateReply): Micros {
   return Math.max(version.time, accepted.time);
+}
+
+/** Returns the newest timestamp in a page or in the reply to a write. */
+export function newestTimeOf(reply: Reply): Micros {
+  if (reply.kind === 'mutated') return newestTime(reply);
+  return reply.kind === 'page' ? reply.items.reduce((time, item) => Math.max(time, newestTime(item)), 0) : 0;
 }

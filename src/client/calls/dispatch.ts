@@ -19,6 +19,8 @@ import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkVersion, ttlOf, writeOf, type WriteConditions, type Write } from './writes.js';
 import type { Warn } from '../../core/warnings.js';
+import type { FulcrumError } from '../../core/errors.js';
+import type { Transaction } from '../../core/register/transaction.js';
 
 /** Extra read parameters that only sessions and updates set. */
 interface ReadConstraints {
@@ -34,12 +36,30 @@ const ANY: ReadConstraints = Object.freeze({});
 interface WriteWatcher {
   /** Returns a waiter that observes the write's outcome and forwards it to `waiter`. */
   watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId: boolean): Waiter<MutateResult>;
+  /** Returns a function to call when the commit has ended, whatever its outcome. */
+  watchCommit(keys: readonly string[]): () => void;
+}
+
+export interface TransactionRequest {
+  readonly slot: number;
+  readonly transaction: Transaction;
+  /** The idempotency key, or null. */
+  readonly name: string | null;
+  /** The operation to resolve. Otherwise the call creates its own. */
+  readonly id?: Ballot;
+}
+
+/** Receives the outcome of a request, exactly once. */
+export interface TransactionWaiter {
+  resolve(reply: Reply): void;
+  reject(error: FulcrumError): void;
 }
 
 /** Observes reads and writes as they are sent. Each method returns a waiter that forwards the outcome to `waiter`. */
 export interface CallTap {
   read(key: string, waiter: Waiter<GetResult>): Waiter<GetResult>;
   write(key: string, write: Write, waiter: Waiter<MutateResult>): Waiter<MutateResult>;
+  transaction?(request: TransactionRequest, waiter: TransactionWaiter): TransactionWaiter;
 }
 
 export class Dispatch {

@@ -3,12 +3,12 @@ import type { Micros } from '../../core/register/ballot.js';
 import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
-import { withoutReservation } from '../../core/reservation.js';
 import { Aborts } from './aborts.js';
 import {
-  Attempt,
+  type Attempt,
   hasPendingAttempt,
   isPending,
+  mayAnswerLate,
   oldestSentMs,
   type AttemptSink,
   type Call,
@@ -25,14 +25,16 @@ import { metricsOf, Observers, type ObserverOptions } from './observers.js';
 import type { ClientMetrics } from '../metrics.js';
 import { FrameBatcher } from '../nodes/frame-batcher.js';
 import type { NodeChannelDeps } from '../nodes/node-channel.js';
+import { waitsForBreakers } from '../nodes/node-health.js';
 import { NodePool, type NodesSettings } from '../nodes/node-pool.js';
 import type { RetryBudgetOptions } from '../resilience/retry-budget.js';
 import { toAnswerError } from '../results.js';
-import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } from './attempt-timeout.js';
+import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt } from './attempt-timeout.js';
 import { recordRefusal, Retries, type FailureReason } from './retries.js';
 import { Straggler, Stragglers, savePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
 import { Pacing, isRateLimit, type PacingOptions } from './pacing.js';
 import { SlowTransfers } from './slow-transfers.js';
+import { beginAttempt } from './begin-attempt.js';
 
 export interface EngineOptions extends NodesSettings, AdmissionOptions, ObserverOptions, PacingOptions {
   readonly attemptTimeoutMs: number;
@@ -168,6 +170,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   replied(attempt: Attempt, reply: Reply): void {
     const { call } = attempt;
+    attempt.hasEnded = true;
     const wasInFlight = this.#report(attempt, classifyReply(reply));
     this.pacing.replied(attempt, reply, this.now());
     this.transfers.replied(attempt, reply, this.now());
@@ -184,6 +187,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   lost(attempt: Attempt, sent: boolean, reason: Error): void {
     const { call, channel } = attempt;
+    attempt.hasEnded = true;
     if (!this.#report(attempt, sent ? 'lost' : 'nothing') || call.phase === 'ended') return;
     if (!sent) call.tries -= 1;
     this.#attemptFailed(call, failures.connectionLost(call, channel.name, sent, reason), sent ? 'elsewhere' : 'unsent');
@@ -203,10 +207,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     const refusal = this.nodes.refusal(call, now);
     // A new call fails fast on open breakers. A call that has already started waits for them until its deadline.
     if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.continuesBatch) {
-      // A burst of calls can open the circuit breakers of healthy nodes. So a call that was queued waits for the
-      // breakers to close, unless those nodes are disconnected.
-      const missing = this.nodes.members.filter(({ id }) => refusal.missing?.includes(id) === true);
-      if (!call.wasQueued || missing.some(({ pipe }) => pipe?.open !== true)) return this.#reject(call, refusal);
+      if (!waitsForBreakers(call, refusal, this.nodes.members)) return this.#reject(call, refusal);
       this.#admission.block(call);
     }
     if (this.nodes.mayRecoverSoon(call, now)) call.tries -= 1;
@@ -216,17 +217,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   #send(call: Call, channel: AttemptChannel, now: number): Attempt {
     const leftMs = call.deadlineMs - now;
     const waitLimitMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
-    const timeoutMs = timeForNode(Math.min(waitLimitMs, leftMs));
-    const attempt = new Attempt(call, channel, call.request(timeoutMs, now, this.#time), waitLimitMs, call.last);
-    if (!channel.keepsReservations) attempt.request = withoutReservation(attempt.request);
-    if (call.hasCountedError && channel.countsRetries) attempt.request = { ...attempt.request, isRetry: true };
-    call.hasCountedError = false;
-    const permit = channel.breaker.tryAcquire(now);
-    if (!permit.granted) throw new Error(`node ${channel.name} was chosen although its breaker is open`);
-    attempt.lease = permit;
-    channel.load.started();
-    call.last = attempt;
-    call.phase = 'asked';
+    const attempt = beginAttempt(call, channel, waitLimitMs, now, this.#time);
     this.#observers.meters.attempts += 1;
     this.#linger.began(attempt);
     channel.send(attempt);
@@ -243,8 +234,9 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (isRateLimit(error) && !hasPendingAttempt(call)) this.#retries.ended(call);
     if (failures.isAnswer(error.code)) {
       this.#retries.succeeded();
-      this.#reject(call, toAnswerError(reply));
-    } else if (!wasInFlight || hasPendingAttempt(call)) return;
+      this.#reject(call, toAnswerError(reply, call.failedKey(reply), call.expectsAbsent));
+    } else if (call.phase === 'pausing' && call.failure?.code === 'TOO_OLD') this.#restartWithNewId(call, call.failure);
+    else if (!wasInFlight || hasPendingAttempt(call)) return;
     else if (isRateLimit(error)) this.pacing.retry(attempt, error, this.now());
     else if (error.code === 'TOO_OLD') this.#restartWithNewId(call, new FulcrumError(error));
     else this.#retryOrFail(call, new FulcrumError(error), recordRefusal(call, error, isCutOff));
@@ -252,14 +244,21 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   /**
    * Handles TOO_OLD, which means that the operation ID is older than the history that replicas keep to detect
-   * duplicates (docs/protocol.md rule 7c). Retries with a newer ID if no attempt can have been applied, and otherwise
-   * fails the call.
+   * duplicates (docs/protocol.md rule 7c). Retries with a newer ID if no attempt can have been applied. Otherwise only
+   * the late reply to an earlier attempt can still tell the outcome.
    */
   #restartWithNewId(call: Call, failure: FulcrumError): void {
     const isAbove = failure.floor === undefined || this.#time.advancePast(failure.floor, this.now());
     const mayTry = call.unresolved === 0 && isAbove && this.now() < call.deadlineMs;
     if (mayTry && call.restartWithNewId()) this.#attempt(call);
+    else if (mayAnswerLate(call)) this.#pause(call, failure, call.deadlineMs);
     else this.#reject(call, failures.outcomeOf(call, failure));
+  }
+
+  #pause(call: Call, failure: FulcrumError, untilMs: number): void {
+    call.phase = 'pausing';
+    call.failure = failure;
+    this.#deadlines.schedule(call, untilMs);
   }
 
   /** Handles a failed attempt. The call keeps waiting if another of its attempts is pending. */
@@ -272,8 +271,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (pauseMs === undefined) return this.#reject(call, failures.outcomeOf(call, failure));
     if (!call.awaitsRetryBudget && why !== 'nobody') this.#observers.retried(this.events, call, failure, pauseMs);
     if (pauseMs === 0) return this.#attempt(call);
-    call.phase = 'pausing';
-    this.#deadlines.schedule(call, this.now() + pauseMs);
+    this.#pause(call, failure, this.now() + pauseMs);
   }
 
   #expired(entry: Call | Straggler): void {

@@ -13,7 +13,7 @@ export class Hedging {
 
   constructor({ reads, writes, ...options }: HedgeSettings) {
     this.#classes = CALL_CLASSES.map(() => new HedgeDelay(options));
-    this.#isHedged = (call) => call.target === null && !call.isReserving && (call.mutates ? writes : reads);
+    this.#isHedged = (call) => call.target === null && !call.waitsAtPrimary && (call.mutates ? writes : reads);
   }
 
   /** Records how long a call's first attempt took to be answered or to time out. */

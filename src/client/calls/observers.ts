@@ -60,7 +60,7 @@ export class Observers {
     }
   }
 
-  #startOf({ operation, level, key }: Call): CallStart {
+  #startOf({ operation, level, reportedKey: key }: Call): CallStart {
     const cluster = this.clusterName();
     let kind = this.#kinds.find((one) => one.operation === operation && one.level === level && one.cluster === cluster);
     if (kind === undefined) this.#kinds.push((kind = new Kind(operation, level, cluster)));

@@ -149,6 +149,11 @@ export interface GetOptions extends CallOptions {
   readonly knownVersion?: string | undefined;
 }
 
+/** Read options in which the type of `knownVersion` selects the type of the result. */
+export interface ReadOptions<Known extends string> extends GetOptions {
+  readonly knownVersion?: Known | undefined;
+}
+
 export interface MutateOptions extends CallOptions {
   /**
    * An idempotency key of 1 to 255 characters. For 24 hours, the write is applied at most once, and repeating it from

@@ -17,7 +17,7 @@ export class ReservationCall extends Call {
     super(key, deadlineMs, key.length, null, 'get ONE');
   }
 
-  override get isReserving(): boolean {
+  override get waitsAtPrimary(): boolean {
     return true;
   }
 

@@ -52,7 +52,6 @@ export class Retries {
     if (isWithinBudget && isImmediate(why)) return 0;
     const pauseMs = why === 'nobody' ? NODE_POLL_MS : this.#pauseMs(call, failure);
     if (pauseMs + RETRY_MIN_TIME_MS > leftMs) return undefined;
-    call.failure = failure;
     return pauseMs;
   }
 

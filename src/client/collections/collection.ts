@@ -4,6 +4,7 @@ import { isList, type Entry } from '../calls/batch.js';
 import { captureOptions, snapshot } from '../calls/copy-arguments.js';
 import {
   COMPARE_AND_SET,
+  type CallOptions,
   type CompareAndSetOptions,
   type CreateOptions,
   type DeleteOptions,
@@ -11,26 +12,39 @@ import {
   type PutManyOptions,
   type PutOptions,
   type UpdateOptions,
+  type ReadOptions,
 } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import type { Change, UpdateResult } from '../update/types.js';
 import { checkChange } from '../update/updater.js';
-import type { GetResult, MutateResult } from '../results.js';
+import type { GetResult, MutateResult, OrPlain, ReadResult } from '../results.js';
 import {
+  COUNT,
   PAGE,
+  type CountOptions,
+  type KeysPage,
   type Page,
-  type PageOptions,
+  type PageArguments,
   type RangeOptions,
   type ScanItem,
-  type ScanOptions,
+  type ScanArguments,
 } from '../scan/scan-options.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
 import { PUT_ENTRY, type PutEntry } from '../calls/put-entry.js';
+import {
+  deletePrefix,
+  type DeletePrefixOptions,
+  type DeletePrefixResult,
+  type PrefixStore,
+} from '../scan/delete-prefix.js';
+import { WATCH, type WatchOptions } from '../watch/watch-options.js';
+import type { Watcher } from '../watch/watcher.js';
+import { CollectionWatcher } from './collection-watcher.js';
 
 /** The client methods that a collection uses. */
-export interface CollectionStore {
+export interface CollectionStore extends PrefixStore {
   get(key: string, options?: GetOptions): Promise<GetResult>;
   put(key: string, value: unknown, options?: PutOptions): Promise<MutateResult>;
   compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult>;
@@ -39,8 +53,11 @@ export interface CollectionStore {
   update(key: string, change: Change<unknown>, options?: UpdateOptions): Promise<UpdateResult>;
   getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult>[]>;
   putMany(entries: readonly PutEntry[], options?: PutManyOptions): Promise<Entry<MutateResult>[]>;
-  scan(options?: ScanOptions): AsyncGenerator<ScanItem, void, undefined>;
-  page(options?: PageOptions): Promise<Page>;
+  scan(options?: ScanArguments): AsyncGenerator<ScanItem, void, undefined>;
+  page(options?: PageArguments): Promise<Page>;
+  scanKeys(options?: ScanArguments): AsyncGenerator<string, void, undefined>;
+  count(options?: CountOptions): Promise<number>;
+  watch(options?: WatchOptions): Watcher;
 }
 
 /** Like {@link Change}, but receives the schema's output type and returns its input type. */
@@ -57,7 +74,7 @@ export interface CollectionEntry<Input = unknown> extends PutEntry<Input> {
 /** The smallest key suffix. Starting a range at `prefix + LEAST` excludes the key that equals the prefix. */
 const MIN_SUFFIX = '\0';
 /** The options that are copied even if they are inherited or getters. */
-const CAPTURED = { ...COMPARE_AND_SET, ...PAGE };
+const CAPTURED = { ...COMPARE_AND_SET, ...PAGE, ...COUNT, ...WATCH };
 
 /**
  * A typed view of the keys under a prefix, created by `client.collection()`.
@@ -82,8 +99,19 @@ export class Collection<Input = unknown, Output = Input> {
     this.#check = new SchemaCheck(schema);
   }
 
+  /** Internal: what a transaction needs to read and write a collection's keys. */
+  static internalsOf<In, Out>(
+    collection: Collection<In, Out>,
+  ): { storedKey: (key: string) => string; check: SchemaCheck<Out> } {
+    return { storedKey: (key) => collection.#stored(key), check: collection.#check };
+  }
+
   /** Like `client.get`, and validates the stored value. */
-  async get(key: string, options?: GetOptions): Promise<GetResult<Output>> {
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
+  async get<_T = unknown, Known extends string = ''>(
+    key: string,
+    options?: ReadOptions<Known>,
+  ): Promise<ReadResult<Output> | OrPlain<GetResult<Output>, Known>> {
     return this.#read(key, await this.#store.get(this.#stored(key), options));
   }
 
@@ -140,7 +168,11 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.getMany`. An invalid value fails only its own entry. */
-  async getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult<Output>>[]> {
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
+  async getMany<_T = unknown, Known extends string = ''>(
+    keys: readonly string[],
+    options?: ReadOptions<Known>,
+  ): Promise<Entry<ReadResult<Output> | OrPlain<GetResult<Output>, Known>>[]> {
     const asked = isList(keys) ? [...keys] : keys;
     const stored = isList(asked) ? asked.map((key) => this.#stored(key)) : asked;
     const entries = await this.#store.getMany(stored, options);
@@ -167,20 +199,58 @@ export class Collection<Input = unknown, Output = Input> {
     return checked.map((entry, index) => {
       const key = keys[index] ?? '';
       if (entry instanceof FulcrumError) return { key, ok: false, result: undefined, error: entry };
-      const done = written.next().value!;
-      return done.ok ? { ...done, key, result: { ...done.result, key } } : { ...done, key };
+      return withKey(written.next().value!, key);
     });
   }
 
+  /** Like `client.deleteMany`. The stored values do not have to match the schema. */
+  async deleteMany(keys: readonly string[], options?: CallOptions): Promise<Entry<MutateResult>[]> {
+    if (!isList(keys)) return this.#store.deleteMany(keys, options);
+    const asked = [...keys];
+    const stored = asked.map((key) => this.#stored(key));
+    return (await this.#store.deleteMany(stored, options)).map((entry, index) => withKey(entry, asked[index]!));
+  }
+
+  /** Like `client.deletePrefix`, within the collection. `deletePrefix('', { all: true })` empties the collection. */
+  deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
+    return deletePrefix(this, prefix, options);
+  }
+
   /** Like `client.scan`, within the collection. An invalid value ends the scan with an error that names the key. */
-  scan(options?: ScanOptions): AsyncGenerator<ScanItem<Output>, void, undefined> {
+  scan(options?: ScanArguments): AsyncGenerator<ScanItem<Output>, void, undefined> {
     return this.#items(this.#store.scan(this.#range(options)));
   }
 
   /** Like `client.page`, within the collection. Rejects if any value is invalid. */
-  async page(options?: PageOptions): Promise<Page<Output>> {
+  async page(options?: PageArguments): Promise<Page<Output>> {
     const { items, pagination } = await this.#store.page(this.#range(options));
     return { items: await Promise.all(items.map((item) => this.#item(item))), pagination };
+  }
+
+  /** Like `client.scanKeys`, within the collection. Values are not validated. */
+  scanKeys(options?: ScanArguments): AsyncGenerator<string, void, undefined> {
+    return this.#keys(this.#store.scanKeys(this.#range(options)));
+  }
+
+  /** Like `client.pageKeys`, within the collection. Values are not validated. */
+  async pageKeys(options?: PageArguments): Promise<KeysPage> {
+    const { keys, pagination } = await this.#store.pageKeys(this.#range(options));
+    return { keys: keys.map((key) => key.slice(this.prefix.length)), pagination };
+  }
+
+  /** Like `client.count`, within the collection. Values are not validated. */
+  async count(options?: CountOptions): Promise<number> {
+    return this.#store.count(this.#range(options));
+  }
+
+  /** Like `client.watch`, within the collection. An invalid value ends the watch with an error that names the key. */
+  watch(options?: WatchOptions): CollectionWatcher<Output> {
+    const within =
+      options?.key === undefined ? this.#range(options) : { ...copyOf(options), key: this.#stored(options.key) };
+    return new CollectionWatcher(this.#store.watch(within), async (change) => {
+      const value = change.deleted ? undefined : await this.#check.read(change.key, change.value, change.version);
+      return { ...change, key: change.key.slice(this.prefix.length), value };
+    });
   }
 
   /** Adds the prefix. An empty or non-string key is passed through, so that the client rejects it. */
@@ -219,11 +289,17 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   #range<Options extends RangeOptions>(options: Options | undefined): Options & RangeOptions {
+    if (typeof options === 'string' && options !== '')
+      refuse('the options must be an object such as { prefix }, not a string');
     const { prefix, from, to } = options ?? {};
     const within = { prefix: this.prefix, from: this.prefix + MIN_SUFFIX };
     if (prefix !== undefined && prefix !== '') within.prefix = this.#stored(prefix);
     if (from !== undefined && from !== '') within.from = this.#stored(from);
     return { ...copyOf(options)!, ...within, to: to === undefined ? undefined : this.#stored(to) };
+  }
+
+  async *#keys(keys: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
+    for await (const key of keys) yield key.slice(this.prefix.length);
   }
 
   async *#items(items: AsyncGenerator<ScanItem, void, undefined>): AsyncGenerator<ScanItem<Output>, void, undefined> {
@@ -234,6 +310,10 @@ export class Collection<Input = unknown, Output = Input> {
     const value = await this.#check.read(item.key, item.value, item.version);
     return { ...item, key: item.key.slice(this.prefix.length), value };
   }
+}
+
+function withKey(entry: Entry<MutateResult>, key: string): Entry<MutateResult> {
+  return entry.ok ? { ...entry, key, result: { ...entry.result, key } } : { ...entry, key };
 }
 
 async function entryOf<R>(key: string, read: () => Promise<R>): Promise<Entry<R>> {

@@ -75,11 +75,19 @@ export class IncrementFallback {
     const { signal } = this.options;
     await dispatch.lookUp(key, { name }, 'QUORUM', { signal }, deadlineMs);
     const { version, receipt } = await this.#probe(key);
-    const read = await new Promise<GetResult | undefined>((resolve) => {
-      dispatch.get(key, { level: 'QUORUM', signal }, deadlineMs, { resolve, reject: () => resolve(undefined) });
+    return this.recoverValue({ version, receipt: { ...receipt, operation: 'put' } });
+  }
+
+  /** Reads the value of an applied increment that an older node did not record. Throws if it has been overwritten. */
+  async recoverValue({ version, receipt }: Pick<MutateResult, 'version' | 'receipt'>): Promise<IncrementResult> {
+    const { key, deadlineMs } = this;
+    const { signal, opId } = this.options;
+    const read = await new Promise<GetResult | FulcrumError>((resolve) => {
+      this.deps.dispatch.get(key, { level: 'QUORUM', signal }, deadlineMs, { resolve, reject: resolve });
     });
-    const value = read?.version === version ? Number(read.value) : NaN;
-    return { key, value, version, receipt: { ...receipt, operation: 'put' } };
+    if (read instanceof FulcrumError) throw valueUnknown(key, opId, read);
+    if (read.version !== version) throw valueUnknown(key, opId);
+    return { key, value: Number(read.value), version, receipt };
   }
 
   /** The TTL of an update is fixed, so a call with a TTL starts again if `creates` turns out to be wrong. */
@@ -93,7 +101,9 @@ export class IncrementFallback {
       (current, { found }) => (ttlMs > 0 && found === creates ? undefined : this.#add(current)),
       { ...this.options, timeoutMs, attempts: Number.MAX_SAFE_INTEGER, ttlMs: creates ? ttlMs : undefined },
     );
-    return changed ? { key, value: Number(value), version: version!, receipt } : this.#update(!creates);
+    if (!changed) return this.#update(!creates);
+    const applied = { version: version!, receipt };
+    return value === undefined ? this.recoverValue(applied) : { key, value: Number(value), ...applied };
   }
 
   #add(current: unknown): unknown {
@@ -103,4 +113,14 @@ export class IncrementFallback {
     if (typeof result === 'string') throw new FulcrumError(counterError(result));
     return codec.decode(result.stored.value, result.stored.encoding);
   }
+}
+
+/** The error is not definite, so that no caller repeats the increment under another `opId`. */
+function valueUnknown(key: string, operation: string | undefined, cause?: FulcrumError): FulcrumError {
+  const why = cause === undefined ? 'the key has changed since' : `reading the key failed (${cause.code})`;
+  const message =
+    `the increment of ${JSON.stringify(key)} was applied once, but its value is unknown: a node older than 0.3.0 ` +
+    `did not record it, and ${why}. Do not repeat it with another opId; read the key for its current value`;
+  const retryable = cause?.retryable ?? false;
+  return new FulcrumError({ code: 'OUTCOME_UNKNOWN', message, definite: false, retryable, operation }, { cause });
 }

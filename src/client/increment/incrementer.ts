@@ -35,12 +35,9 @@ export class Incrementer {
       const waiter = {
         resolve: (result: MutateResult, reply: Reply): void => {
           session?.onReply(reply as MutateReply);
-          resolve({
-            key,
-            value: Number((reply as MutateReply).counter),
-            version: result.version,
-            receipt: result.receipt,
-          });
+          const { counter } = reply as MutateReply;
+          if (counter === undefined) resolve(fallback().recoverValue(result));
+          else resolve({ key, value: Number(counter), version: result.version, receipt: result.receipt });
         },
         reject: (error: FulcrumError): void => {
           if (error.definite && error.message === INCREMENT_UNSUPPORTED) resolve(fallback().run());

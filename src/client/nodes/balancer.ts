@@ -110,7 +110,7 @@ export class Balancer {
 
   /** Returns a healthy replica that the call has not tried, if any. */
   pickReplica(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-    if (call.isReserving) return firstOf(call, replicas, nowMs);
+    if (call.waitsAtPrimary) return firstOf(call, replicas, nowMs);
     if (!call.mutates) {
       const picked =
         this.#pickAmong(this.#preferred, call, replicas, nowMs) ?? this.#pickAmong(this.#local, call, replicas, nowMs);

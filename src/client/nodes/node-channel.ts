@@ -65,6 +65,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   countsRetries = false;
   coordinatesScans = false;
   supportsIncrements = false;
+  supportsTransactions = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
   isBypassed = false;
   /** The state reported in the last `connection` event. */
@@ -87,6 +88,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   #stopped = false;
   /** Whether the circuit breaker is open or half-open. */
   #isBreakerTripped = false;
+  /** Whether the node has completed a call since its breaker last opened, which shows that it was only slow. */
+  hasAnsweredLate = false;
 
   constructor(place: NodeEndpoint, deps: NodeChannelDeps, owner: NodeChannelOwner) {
     this.id = place.id;
@@ -228,6 +231,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.keepsReservations = supportsFeature('reservations', hello.wireVersion ?? 0);
     this.coordinatesScans = supportsFeature('rangeReads', hello.wireVersion ?? 0);
     // A back end without a wire version runs in this process, and applies operations with this release's code.
+    this.supportsTransactions = supportsFeature('transactions', hello.wireVersion ?? Infinity);
     this.supportsIncrements = supportsFeature('increments', hello.wireVersion ?? Infinity);
     this.#open = true;
     this.#failures = 0;
@@ -246,6 +250,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     if (!isLarge && !this.#isBreakerTripped) return;
     const nowMs = this.#deps.clock.monotonicMs();
     if (isLarge) this.largeMs = nowMs;
+    this.hasAnsweredLate ||= batch.some(({ reply }) => reply.kind !== 'error');
     this.breaker.heard(nowMs);
   }
 
@@ -290,7 +295,10 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
 
   #onBreakerChange({ from, to, atMs }: BreakerChange): void {
     this.#isBreakerTripped = to.kind !== 'closed';
-    if (to.kind === 'open') this.#openedMs = atMs;
+    if (to.kind === 'open') {
+      this.#openedMs = atMs;
+      this.hasAnsweredLate = false;
+    }
     const { events } = this.#deps;
     if (events.isHeard) events.emit({ kind: 'breaker', node: this.name, from, to });
     this.#owner.breakerChanged(this);

@@ -1,6 +1,6 @@
 /** Node health checks for routing, and descriptions of unhealthy nodes for error messages. */
-import { withoutFinalPeriod } from '../../core/errors.js';
-import type { AttemptChannel } from '../call.js';
+import { withoutFinalPeriod, type FulcrumError } from '../../core/errors.js';
+import type { AttemptChannel, Call } from '../call.js';
 import type { OpenBreakers } from '../failures.js';
 import type { NodeChannel } from './node-channel.js';
 
@@ -12,6 +12,21 @@ export function isUsable(channel: AttemptChannel, nowMs: number): boolean {
 /** Returns whether the node is usable, is responsive, and has not recently lost its quorum. */
 export function isHealthy(pipe: NodeChannel, nowMs: number): boolean {
   return !pipe.isSilent && nowMs >= pipe.cutOffUntilMs && isUsable(pipe, nowMs);
+}
+
+/**
+ * Returns whether an unsent call should wait for open breakers instead of failing with `refusal`. A burst can open the
+ * breakers of healthy nodes, so the call waits if the nodes are connected, and it was queued or they are still
+ * completing calls.
+ */
+export function waitsForBreakers(
+  call: Call,
+  refusal: FulcrumError,
+  members: readonly { readonly id: string; readonly pipe: NodeChannel | undefined }[],
+): boolean {
+  const missing = members.filter(({ id }) => refusal.missing?.includes(id) === true);
+  if (missing.some(({ pipe }) => pipe?.open !== true)) return false;
+  return call.wasQueued || missing.some(({ pipe }) => pipe?.hasAnsweredLate === true);
 }
 
 export function openBreakersOf(

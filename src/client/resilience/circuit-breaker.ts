@@ -120,12 +120,12 @@ export class CircuitBreaker {
     const openMinMs = (options as CircuitBreakerOptions | null)?.openMinMs ?? BREAKER_OPEN_MIN_MS;
     const settings = {
       windowMs: { otherwise: BREAKER_WINDOW_MS, above: 0 },
-      buckets: { otherwise: BREAKER_BUCKETS, least: 1, most: 1_000, whole: true },
-      callsMin: { otherwise: BREAKER_CALLS_MIN, least: 1, whole: true },
-      failingShare: { otherwise: BREAKER_FAILING_SHARE, above: 0, most: 1 },
+      buckets: { otherwise: BREAKER_BUCKETS, min: 1, max: 1_000, integer: true },
+      callsMin: { otherwise: BREAKER_CALLS_MIN, min: 1, integer: true },
+      failingShare: { otherwise: BREAKER_FAILING_SHARE, above: 0, max: 1 },
       openMinMs: { otherwise: BREAKER_OPEN_MIN_MS, above: 0 },
-      openMaxMs: { otherwise: Math.max(BREAKER_OPEN_MAX_MS, openMinMs), least: openMinMs },
-      probes: { otherwise: BREAKER_PROBES, least: 1, whole: true },
+      openMaxMs: { otherwise: Math.max(BREAKER_OPEN_MAX_MS, openMinMs), min: openMinMs },
+      probes: { otherwise: BREAKER_PROBES, min: 1, integer: true },
       probeLeaseMs: { otherwise: BREAKER_PROBE_LEASE_MS, above: 0 },
     };
     this.#settings = checkedNumbers<SettingName>('CircuitBreaker', options, settings, { onChange: true });

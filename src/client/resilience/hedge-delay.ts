@@ -60,11 +60,11 @@ export class HedgeDelay {
   constructor(options: HedgeDelayOptions = {}) {
     checkOptions('HedgeDelay', options, HEDGE_DELAY_OPTIONS);
     this.#digest = new LatencyDigest({ windowMs: options.windowMs, slices: options.slices });
-    this.#quantile = checked('quantile', options.quantile ?? HEDGE_QUANTILE, { least: 0, most: 1 });
-    this.#minMs = checked('minMs', options.minMs ?? HEDGE_DELAY_MIN_MS, { least: 0 });
-    this.#maxMs = checked('maxMs', options.maxMs ?? Math.max(HEDGE_DELAY_MAX_MS, this.#minMs), { least: this.#minMs });
-    this.#samplesMin = checked('samplesMin', options.samplesMin ?? HEDGE_SAMPLES_MIN, { least: 1, whole: true });
-    this.#hedgesMax = checked('hedgesMax', options.hedgesMax ?? HEDGES_MAX, { least: 0, whole: true });
+    this.#quantile = checked('quantile', options.quantile ?? HEDGE_QUANTILE, { min: 0, max: 1 });
+    this.#minMs = checked('minMs', options.minMs ?? HEDGE_DELAY_MIN_MS, { min: 0 });
+    this.#maxMs = checked('maxMs', options.maxMs ?? Math.max(HEDGE_DELAY_MAX_MS, this.#minMs), { min: this.#minMs });
+    this.#samplesMin = checked('samplesMin', options.samplesMin ?? HEDGE_SAMPLES_MIN, { min: 1, integer: true });
+    this.#hedgesMax = checked('hedgesMax', options.hedgesMax ?? HEDGES_MAX, { min: 0, integer: true });
   }
 
   /**

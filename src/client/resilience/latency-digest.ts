@@ -32,7 +32,7 @@ export class LatencyDigest {
   constructor(options: LatencyDigestOptions = {}) {
     checkOptions('LatencyDigest', options, LATENCY_DIGEST);
     const windowMs = checked('windowMs', options.windowMs ?? LATENCY_WINDOW_MS, { above: 0 });
-    const slices = checked('slices', options.slices ?? LATENCY_SLICES, { least: 1, most: 1_000, whole: true });
+    const slices = checked('slices', options.slices ?? LATENCY_SLICES, { min: 1, max: 1_000, integer: true });
     this.#counts = new SlidingCounts(windowMs, slices, LATENCY_BUCKETS.count);
   }
 
@@ -50,7 +50,7 @@ export class LatencyDigest {
    * at most 1/16 plus one microsecond, and is capped at 67 s.
    */
   quantile(q: number, nowMs: number): number | undefined {
-    checked('q', q, { least: 0, most: 1 });
+    checked('q', q, { min: 0, max: 1 });
     const samples = this.samples(nowMs);
     return samples === 0 ? undefined : LATENCY_BUCKETS.quantileMs(this.#counts.at(nowMs), samples, q);
   }

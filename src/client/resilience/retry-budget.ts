@@ -25,12 +25,12 @@ export interface RetryBudgetOptions {
 }
 
 const SETTINGS = {
-  tokens: { otherwise: RETRY_BUDGET_TOKENS, least: 0 },
-  cost: { otherwise: RETRY_COST_TOKENS, least: 0 },
-  timeoutCost: { otherwise: RETRY_TIMEOUT_COST_TOKENS, least: 0 },
-  refund: { otherwise: SUCCESS_REFUND_TOKENS, least: 0 },
-  share: { otherwise: EXTRA_ATTEMPTS_SHARE, least: 0, most: 1 },
-  least: { otherwise: EXTRA_ATTEMPTS_MIN, least: 0, whole: true },
+  tokens: { otherwise: RETRY_BUDGET_TOKENS, min: 0 },
+  cost: { otherwise: RETRY_COST_TOKENS, min: 0 },
+  timeoutCost: { otherwise: RETRY_TIMEOUT_COST_TOKENS, min: 0 },
+  refund: { otherwise: SUCCESS_REFUND_TOKENS, min: 0 },
+  share: { otherwise: EXTRA_ATTEMPTS_SHARE, min: 0, max: 1 },
+  least: { otherwise: EXTRA_ATTEMPTS_MIN, min: 0, integer: true },
 } as const;
 
 /**

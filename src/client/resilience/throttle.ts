@@ -70,7 +70,7 @@ export class Throttle {
   constructor(options: ThrottleOptions, clock: ThrottleClock) {
     this.#clock = clock;
     this.#bucket = new TokenBucket(options);
-    this.#maxWaiting = checked('maxWaiting', options.maxWaiting ?? THROTTLE_WAITING_MAX, { least: 0, whole: true });
+    this.#maxWaiting = checked('maxWaiting', options.maxWaiting ?? THROTTLE_WAITING_MAX, { min: 0, integer: true });
   }
 
   get waiting(): number {
@@ -97,7 +97,7 @@ export class Throttle {
   async take(options: TakeOptions = {}): Promise<void> {
     checkOptions('take', options, TAKE);
     const { cost = 1, signal } = options;
-    const timeoutMs = checked('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS, { least: 0, most: TIMER_MS_MAX });
+    const timeoutMs = checked('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS, { min: 0, max: TIMER_MS_MAX });
     await this.takeFor('application', cost, timeoutMs, signal);
   }
 
@@ -189,7 +189,7 @@ export class Throttle {
   }
 
   #check(cost: number): void {
-    if (!(cost >= 0 && cost <= this.#bucket.burst)) checked('cost', cost, { least: 0, most: this.#bucket.burst });
+    if (!(cost >= 0 && cost <= this.#bucket.burst)) checked('cost', cost, { min: 0, max: this.#bucket.burst });
   }
 
   #tooLate(waitMs: number): FulcrumError {

@@ -229,9 +229,9 @@ export class KeyListing {
   #page(node: string, range: KeyRange, limit: number, { deadlineMs, signal }: Bounds): Promise<KeyPage> {
     const pipe = this.#pipes.get(node);
     if (pipe === undefined) return Promise.reject(new Error('this client has no connection to the node'));
-    const whole = { members: this.#epoch, level: this.level };
+    const consistency = { members: this.#epoch, level: this.level };
     return new Promise((resolve, reject) => {
-      this.deps.engine.start(new ListCall(deadlineMs, pipe, range, limit, whole, { resolve, reject }), signal);
+      this.deps.engine.start(new ListCall(deadlineMs, pipe, range, limit, consistency, { resolve, reject }), signal);
     });
   }
 

@@ -1,6 +1,6 @@
 /**
  * Reads one page of a scan if no node can coordinate it, as during a rolling upgrade: lists the keys and reads each
- * value until an item, size or time limit is reached.
+ * value until an item, size or time limit is reached. A page of keys reads only those that the lists leave in doubt.
  */
 import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits.js';
@@ -14,6 +14,7 @@ import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan
 import type { GetResult } from '../results.js';
 import type { ScanItem } from './scan-options.js';
 import { isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/lock-queue.js';
+import { withoutDecoding } from './stored-reader.js';
 
 /** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
 const READ_CONCURRENCY = 256;
@@ -32,6 +33,7 @@ interface SizedResult {
 
 class PageReader {
   readonly #listing: KeyListing;
+  readonly #keys: string[] = [];
   readonly #items: ScanItem[] = [];
   #bytes = 0;
   #examined = 0;
@@ -51,9 +53,13 @@ class PageReader {
   async read(): Promise<ReadPage> {
     await this.#skip();
     for (;;) {
-      const candidates = this.#listing.take(Math.min(this.plan.items - this.#items.length, READ_CONCURRENCY));
+      const candidates = this.#listing.take(Math.min(this.plan.items - this.#keys.length, READ_CONCURRENCY));
       if (candidates.length > 0) {
-        if (!this.#add(candidates, await this.#values(candidates)) || this.#isFull) return this.#ended();
+        if (this.plan.returns === 'keys') {
+          this.#keys.push(...(await this.#existing(candidates)));
+          this.#position = candidates.at(-1)!.key;
+        } else if (!this.#add(candidates, await this.#values(candidates, this.deps.codec))) return this.#ended();
+        if (this.#isFull) return this.#ended();
       } else {
         this.#position = this.#listing.through ?? this.#position;
         if (this.#listing.isDone || this.#hasDoneEnough()) return this.#ended();
@@ -62,13 +68,19 @@ class PageReader {
     }
   }
 
-  /** Skips `plan.skip` items. Reads a key only if the nodes' key lists leave it unclear whether the key has a value. */
+  /** Returns the keys that have a value. Reads a key only if the nodes' key lists leave that unclear. */
+  async #existing(candidates: readonly Candidate[]): Promise<string[]> {
+    const doubtful = candidates.filter(({ key, isConfirmed }) => !isConfirmed || mayBeLockQueue(key));
+    const reads = await this.#values(doubtful, withoutDecoding(this.deps.codec));
+    const omitted = new Set(doubtful.filter((_, at) => !reads[at]!.isItem));
+    return candidates.filter((candidate) => !omitted.has(candidate)).map(({ key }) => key);
+  }
+
+  /** Skips `plan.skip` items. */
   async #skip(): Promise<void> {
     for (let left = this.plan.skip; left > 0;) {
       const candidates = this.#listing.take(Math.min(left, LIST_BATCH_MAX));
-      const doubtful = candidates.filter(({ key, isConfirmed }) => !isConfirmed || mayBeLockQueue(key));
-      const found = (await this.#values(doubtful)).filter(({ isItem }) => isItem).length;
-      left -= candidates.length - doubtful.length + found;
+      left -= (await this.#existing(candidates)).length;
       if (candidates.length > 0) continue;
       if (this.#listing.isDone) return;
       await this.#feed();
@@ -89,8 +101,9 @@ class PageReader {
     for (let i = 0; i < candidates.length; i += 1) {
       const { result, bytes, isItem } = values[i]!;
       if (isItem) {
-        if (this.#items.length > 0 && this.#bytes + bytes > PAGE_BYTES_MAX) return false;
+        if (this.#keys.length > 0 && this.#bytes + bytes > PAGE_BYTES_MAX) return false;
         this.#bytes += bytes;
+        this.#keys.push(result.key);
         this.#items.push(itemOf(result));
       }
       this.#position = candidates[i]!.key;
@@ -99,7 +112,7 @@ class PageReader {
   }
 
   get #isFull(): boolean {
-    return this.#items.length === this.plan.items || this.#bytes >= PAGE_BYTES_MAX;
+    return this.#keys.length === this.plan.items || this.#bytes >= PAGE_BYTES_MAX;
   }
 
   #hasDoneEnough(): boolean {
@@ -109,12 +122,17 @@ class PageReader {
 
   #ended(): ReadPage {
     const isAtEnd = this.#listing.isDone && this.#listing.through === this.#position;
-    return { count: this.#items.length, decode: () => this.#items, position: isAtEnd ? undefined : this.#position };
+    return {
+      count: this.#keys.length,
+      keys: this.#keys,
+      decode: () => this.#items,
+      position: isAtEnd ? undefined : this.#position,
+    };
   }
 
   /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
-  async #values(candidates: readonly Candidate[]): Promise<SizedResult[]> {
-    const { engine, codec } = this.deps;
+  async #values(candidates: readonly Candidate[], codec: ValueCodec): Promise<SizedResult[]> {
+    const { engine } = this.deps;
     const { level, deadlineMs, isExtendable, signal } = this.plan;
     const keys = candidates.map(({ key }) => key);
     const codecs = keys.map(() => new RecordingCodec(codec));

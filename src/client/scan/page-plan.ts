@@ -15,6 +15,7 @@ export interface PageDeps extends ListingDeps {
 export interface PagePlan extends PageBounds {
   readonly range: KeyRange;
   readonly level: Level;
+  readonly returns: 'values' | 'keys';
   /** The maximum number of items. */
   readonly items: number;
   /** With this many items, the page needs no further request. */
@@ -27,7 +28,8 @@ export interface PagePlan extends PageBounds {
 
 export interface ReadPage {
   readonly count: number;
-  /** Returns the items. Decoding is a separate step, so that a scan can request the next page first. */
+  readonly keys: readonly string[];
+  /** Returns the items, if the plan asked for values. Decoding is a separate step, so that a scan can request the next page first. */
   decode(): readonly ScanItem[];
   /** The last key that was processed, or undefined at the end of the range. */
   readonly position: string | undefined;

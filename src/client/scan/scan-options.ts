@@ -1,4 +1,4 @@
-/** The options and results of `scan` and `page`. */
+/** The options and results of scans, pages and counts. */
 import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults.js';
 import { boundProblem, endOfPrefix, narrowed, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
@@ -20,18 +20,19 @@ export interface RangeOptions {
 }
 
 /** The options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
-export interface ScanOptions extends RangeOptions, CallOptions {
+export interface ScanOptions<Cursor extends string | null = string> extends RangeOptions, CallOptions {
   /** The maximum number of items. Default: unlimited. */
   readonly limit?: number | undefined;
   /** Starts after the page that had this `nextCursor`. The range and level must be the same as for that page. */
-  readonly cursor?: string | undefined;
+  readonly cursor?: Cursor | undefined;
 }
 
-export interface PageOptions extends RangeOptions, CallOptions {
+/** The options of `page`, which takes `PageOptions<string | null>`: a null cursor selects the first page. */
+export interface PageOptions<Cursor extends string | null = string> extends RangeOptions, CallOptions {
   /** The maximum number of items in the page, 1 to 1000. Default: 50. */
   readonly limit?: number | undefined;
   /** The `nextCursor` of the previous page. The range and level must be the same as for that page. */
-  readonly cursor?: string | undefined;
+  readonly cursor?: Cursor | undefined;
   /**
    * The number of items to skip, 0 to 100000. Skipped keys are still fetched, so large offsets are slow. Cannot be
    * combined with `cursor`.
@@ -39,9 +40,19 @@ export interface PageOptions extends RangeOptions, CallOptions {
   readonly offset?: number | undefined;
 }
 
+export type ScanArguments = ScanOptions<string | null>;
+export type PageArguments = PageOptions<string | null>;
+
+/** The options of `count`. `timeoutMs` applies to each page of keys, not to the whole count. */
+export interface CountOptions extends Omit<RangeOptions, 'reverse'>, CallOptions {
+  /** Called after each page with the number of keys counted so far. */
+  readonly onProgress?: ((progress: { readonly count: number }) => unknown) | undefined;
+}
+
 const RANGE: OptionNames<RangeOptions> = { prefix: true, from: true, to: true, reverse: true };
 export const SCAN: OptionNames<ScanOptions> = { ...RANGE, ...CALL, limit: true, cursor: true };
 export const PAGE: OptionNames<PageOptions> = { ...SCAN, offset: true };
+export const COUNT: OptionNames<CountOptions> = { ...CALL, prefix: true, from: true, to: true, onProgress: true };
 
 export interface ScanItem<T = unknown> {
   readonly key: string;
@@ -70,6 +81,17 @@ export interface Page<T = unknown> {
   readonly pagination: Pagination;
 }
 
+export interface KeysPage {
+  readonly keys: readonly string[];
+  readonly pagination: Pagination;
+}
+
+/** Throws INVALID_ARGUMENT unless the option is a function or undefined. */
+export function checkOnProgress(onProgress: unknown): void {
+  if (onProgress !== undefined && typeof onProgress !== 'function')
+    refuse(`onProgress must be a function, not ${typeof onProgress}`);
+}
+
 /** Returns the intersection of the prefix and the bounds. Throws INVALID_ARGUMENT. */
 export function rangeOf({ prefix = '', from = '', to = '', reverse = false }: RangeOptions): KeyRange {
   const problem = boundProblem('prefix', prefix) ?? boundProblem('from', from) ?? boundProblem('to', to);
@@ -79,21 +101,21 @@ export function rangeOf({ prefix = '', from = '', to = '', reverse = false }: Ra
 }
 
 /** Returns the validated `limit` of a page. Throws INVALID_ARGUMENT. */
-export function pageItems({ limit = PAGE_ITEMS }: PageOptions): number {
+export function pageItems({ limit = PAGE_ITEMS }: PageArguments): number {
   return checkInteger('limit', limit, 1, PAGE_ITEMS_MAX, 'to get more items, follow nextCursor or use scan');
 }
 
 /** Returns the validated `limit` of a scan. Throws INVALID_ARGUMENT. */
-export function scanItems({ limit = Infinity }: ScanOptions): number {
+export function scanItems({ limit = Infinity }: ScanArguments): number {
   return limit === Infinity
     ? limit
     : checkInteger('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'omit the limit to scan all keys');
 }
 
 /** Returns the validated `offset`, or undefined if there is none. Throws INVALID_ARGUMENT. */
-export function offsetOf({ offset, cursor }: PageOptions): number | undefined {
+export function offsetOf({ offset, cursor }: PageArguments): number | undefined {
   if (offset === undefined) return undefined;
-  if (cursor !== undefined) refuse('a page begins at a cursor or at an offset: give one of them');
+  if (cursor !== undefined && cursor !== null) refuse('a page begins at a cursor or at an offset: give one of them');
   return checkInteger('offset', offset, 0, PAGE_OFFSET_MAX, 'to reach later items, pass a cursor instead of an offset');
 }
 

@@ -23,11 +23,12 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage
     const { from, to, reverse } = range;
     const reply = await requestPage(
       engine,
-      { from, to, reverse, level, limit, returns: isSkipping ? 'keys' : 'values' },
+      { from, to, reverse, level, limit, returns: isSkipping ? 'keys' : plan.returns },
       plan,
     );
     if (reply === undefined) return page.count > 0 ? page : readListedPage(deps, { ...plan, range, skip });
-    if (isSkipping) skip -= await countItems(deps, plan, reply.keys);
+    if (isSkipping) skip -= (await visibleKeys(deps, plan, reply.keys)).length;
+    else if (plan.returns === 'keys') page.keys.push(...(await visibleKeys(deps, plan, reply.keys)));
     else if (!page.add(reply)) return page;
     page.position = reply.through ?? undefined;
     if (page.position === undefined) return page;
@@ -37,25 +38,24 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage
   }
 }
 
-/** Counts the keys that a page would return. Throws if a read fails, because the offset could then be wrong. */
-async function countItems(deps: PageDeps, plan: PagePlan, keys: readonly string[]): Promise<number> {
+/** Removes the lock queues from listed keys. Throws if a read fails, because an offset or count could then be wrong. */
+async function visibleKeys(deps: PageDeps, plan: PagePlan, keys: readonly string[]): Promise<readonly string[]> {
   const doubtful = keys.filter(mayBeLockQueue);
   const values = await Promise.all(doubtful.map(storedReader(deps, plan)));
-  return (
-    keys.length - values.filter((stored, at) => stored.value === null || isLockQueue(doubtful[at]!, stored)).length
-  );
+  const hidden = new Set(doubtful.filter((key, at) => values[at]!.value === null || isLockQueue(key, values[at]!)));
+  return hidden.size === 0 ? keys : keys.filter((key) => !hidden.has(key));
 }
 
 class PageBuilder implements ReadPage {
   position: string | undefined;
-  readonly #keys: string[] = [];
+  readonly keys: string[] = [];
   readonly #replies: ValueReply[] = [];
   #bytes = 0;
 
   constructor(private readonly codec: ValueCodec) {}
 
   get count(): number {
-    return this.#keys.length;
+    return this.keys.length;
   }
 
   /** Whether another item of average size would exceed the byte limit, so that a further request would be wasted. */
@@ -70,7 +70,7 @@ class PageBuilder implements ReadPage {
       if (isLockQueue(key, items[at]!)) continue;
       this.#bytes += utf8Length(key) + items[at]!.value!.length;
       if (this.count > 0 && this.#bytes > PAGE_BYTES_MAX) return false;
-      this.#keys.push(key);
+      this.keys.push(key);
       this.#replies.push(items[at]!);
       this.position = key;
     }
@@ -79,7 +79,7 @@ class PageBuilder implements ReadPage {
 
   decode(): ScanItem[] {
     return this.#replies.map((reply, at) => {
-      const result = toGetResult(this.#keys[at]!, reply, this.codec);
+      const result = toGetResult(this.keys[at]!, reply, this.codec);
       if (result instanceof Error) throw result;
       return itemOf(result);
     });

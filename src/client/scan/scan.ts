@@ -1,4 +1,4 @@
-/** Implements `client.scan` and `client.page`. */
+/** Implements the client's scans, pages and counts. */
 import { PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
@@ -9,14 +9,18 @@ import type { CallOptions } from '../calls/options.js';
 import { Cursors } from './cursors.js';
 import { flattenPages } from './flatten-pages.js';
 import {
+  checkOnProgress,
   offsetOf,
   pageItems,
   rangeOf,
   scanItems,
+  type CountOptions,
+  type KeysPage,
   type Page,
-  type PageOptions,
+  type Pagination,
+  type PageArguments,
   type ScanItem,
-  type ScanOptions,
+  type ScanArguments,
 } from './scan-options.js';
 import type { PageDeps, PagePlan, ReadPage } from './page-plan.js';
 import { Prefetch } from './prefetch.js';
@@ -39,22 +43,61 @@ interface Bounds {
   readonly signal: AbortSignal | undefined;
 }
 
+/** What a scan requests from the nodes, and what it takes from each page. */
+interface Projection<Item> {
+  readonly returns: PagePlan['returns'];
+  readonly itemsOf: (page: ReadPage) => readonly Item[];
+}
+
+const ITEMS: Projection<ScanItem> = { returns: 'values', itemsOf: (page) => page.decode() };
+const KEYS: Projection<string> = { returns: 'keys', itemsOf: (page) => page.keys };
+
 export class Scanner {
   constructor(
     private readonly settings: Settings,
     private readonly deps: ScannerDeps,
   ) {}
 
-  async page(options: PageOptions): Promise<Page> {
+  page(options: PageArguments): Promise<Page> {
+    return this.#page(options, ITEMS);
+  }
+
+  async pageKeys(options: PageArguments): Promise<KeysPage> {
+    const { items, pagination } = await this.#page(options, KEYS);
+    return { keys: items, pagination };
+  }
+
+  scan(options: ScanArguments): AsyncGenerator<ScanItem, void, undefined> {
+    return flattenPages(this.#scan(options, ITEMS));
+  }
+
+  scanKeys(options: ScanArguments): AsyncGenerator<string, void, undefined> {
+    return flattenPages(this.#scan(options, KEYS));
+  }
+
+  async count({ prefix, from, to, level, timeoutMs, signal, onProgress }: CountOptions): Promise<number> {
+    checkOnProgress(onProgress);
+    let count = 0;
+    for await (const keys of this.#scan({ prefix, from, to, level, timeoutMs, signal }, KEYS)) {
+      count += keys.length;
+      await onProgress?.({ count });
+    }
+    return count;
+  }
+
+  async #page<Item>(
+    options: PageArguments,
+    { returns, itemsOf }: Projection<Item>,
+  ): Promise<{ readonly items: readonly Item[]; readonly pagination: Pagination }> {
     const range = rangeOf(options);
     const items = pageItems(options);
     const offset = offsetOf(options);
     const { rest, level } = this.#start(range, options);
-    const plan = { range: rest, anchor: range.from, level, items, enough: items, skip: offset ?? 0 };
+    const plan = { range: rest, anchor: range.from, level, returns, items, enough: items, skip: offset ?? 0 };
     const page = await this.#read(plan, this.#bounds(options));
     const hasMore = page.position !== undefined;
     return {
-      items: page.decode(),
+      items: itemsOf(page),
       pagination: {
         nextCursor: page.position === undefined ? undefined : this.#cursors().make(range, level, page.position),
         hasMore,
@@ -65,35 +108,36 @@ export class Scanner {
   }
 
   /** Not a generator itself, so that invalid options throw synchronously. */
-  scan(options: ScanOptions): AsyncGenerator<ScanItem, void, undefined> {
+  #scan<Item>(options: ScanArguments, projection: Projection<Item>): AsyncGenerator<readonly Item[], void, undefined> {
     // Callers often pass a null or empty cursor for "from the beginning".
     const { rest, level } = this.#start(rangeOf(options), {
       level: options.level,
       cursor: options.cursor || undefined,
     });
-    return flattenPages(this.#pages(rest, level, scanItems(options), this.#bounds(options)));
+    return this.#pages(rest, level, scanItems(options), this.#bounds(options), projection);
   }
 
   /** Returns the part of the range that follows the cursor, and the level at which to read it. */
-  #start(range: KeyRange, options: ScanOptions): { readonly rest: KeyRange; readonly level: Level } {
+  #start(range: KeyRange, options: ScanArguments): { readonly rest: KeyRange; readonly level: Level } {
     const given = options.level === undefined ? undefined : checkLevel(options.level);
-    if (options.cursor === undefined) return { rest: range, level: given ?? this.#level() };
+    if (options.cursor === undefined || options.cursor === null) return { rest: range, level: given ?? this.#level() };
     const { position, level } = this.#cursors().read(options.cursor, range, given);
     return { rest: restAfter(range, position), level };
   }
 
-  async *#pages(
+  async *#pages<Item>(
     range: KeyRange,
     level: Level,
     limit: number,
     bounds: Bounds,
-  ): AsyncGenerator<readonly ScanItem[], void, undefined> {
+    { returns, itemsOf }: Projection<Item>,
+  ): AsyncGenerator<readonly Item[], void, undefined> {
     let [rest, left, size] = [range, limit, SCAN_FIRST_ITEMS];
     const { engine } = this.deps;
     let requestedMs = 0;
     const read = (): Promise<ReadPage> => {
       requestedMs = engine.exactNow();
-      const plan = { range: rest, anchor: range.from, level, items: Math.min(left, size), enough: 1, skip: 0 };
+      const plan = { range: rest, anchor: range.from, level, returns, items: Math.min(left, size), enough: 1, skip: 0 };
       return this.#read(plan, bounds);
     };
     let next: Prefetch | undefined;
@@ -115,7 +159,7 @@ export class Scanner {
       next = hasMore && prefetches && !isFirst ? new Prefetch(engine, read()) : undefined;
       // Let the request leave before the caller's loop occupies the event loop.
       if (next !== undefined) await new Promise<void>((resolve) => this.deps.clock.defer(resolve));
-      yield page.decode();
+      yield itemsOf(page);
       if (!hasMore) return;
     }
   }
@@ -126,11 +170,12 @@ export class Scanner {
   ): Promise<ReadPage> {
     const nowMs = this.deps.engine.exactNow();
     const [deadlineMs, softDeadlineMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
-    const { range, anchor, level, items, enough, skip } = plan;
+    const { range, anchor, level, returns, items, enough, skip } = plan;
     return readPage(this.deps, {
       range,
       anchor,
       level,
+      returns,
       items,
       enough,
       skip,

@@ -3,6 +3,7 @@ import type { ReadStored } from '../../core/lock-queue.js';
 import type { ValueReply } from '../../core/request.js';
 import { GetCall } from '../calls/calls.js';
 import type { PageDeps } from './page-plan.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
 
 interface ReadBounds {
   readonly level: Level;
@@ -17,7 +18,7 @@ export function storedReader(
   { level, deadlineMs, isExtendable, signal }: ReadBounds,
 ): ReadStored {
   const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
-  const undecoded = { encode: (value: unknown) => codec.encode(value), decode: () => undefined };
+  const undecoded = withoutDecoding(codec);
   return (key) =>
     new Promise((resolve, reject) => {
       const call = new GetCall(key, deadlineMs, read, undecoded, {
@@ -27,4 +28,9 @@ export function storedReader(
       call.traffic = 'scan';
       engine.start(call, signal, isExtendable);
     });
+}
+
+/** Returns a codec for reads that do not use the value, and so must not fail if it cannot be decoded. */
+export function withoutDecoding(codec: ValueCodec): ValueCodec {
+  return { encode: (value) => codec.encode(value), decode: () => undefined };
 }

@@ -14,7 +14,7 @@ import { refuse, checkKey } from '../calls/settings.js';
 import { SessionTokens } from './session-tokens.js';
 import { SeenVersions } from './seen-versions.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { permanentRefusal, type FulcrumError } from '../../core/errors.js';
+import { invalidArgument, permanentRefusal, type FulcrumError } from '../../core/errors.js';
 import { checkOptions } from '../../core/option-names.js';
 import { supersededReceipt } from '../../core/receipt.js';
 import type { MutateReply, Reply, ValueReply } from '../../core/request.js';
@@ -23,6 +23,7 @@ import type { GetResult, IncrementResult, MutateResult } from '../results.js';
 import { SessionRead, type SessionReadDeps } from './session-read.js';
 import { UNCONDITIONAL, expectationOf, optionalExpectation, type WriteConditions } from '../calls/writes.js';
 import type { Incrementer } from '../increment/incrementer.js';
+import type { KeyCalls } from '../key-calls.js';
 
 interface SessionDeps extends SessionReadDeps {
   readonly seal: CursorSigner;
@@ -77,7 +78,9 @@ export class Session {
   }
 
   /** Like `client.get`, but never returns an older state than this session has seen. */
-  get<T = unknown>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
+  get: KeyCalls['get'] = (key, options) => this.#get(key, options);
+
+  #get<T>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
       checkOptions('get', options, GET, this.#deps.dispatch.warn);
       this.#checkCapacity(key);
@@ -150,6 +153,21 @@ export class Session {
     this.#seenVersions.forget(key);
   }
 
+  /** Not supported: use `client.transaction`. */
+  transaction(_unsupported: never): Promise<never> {
+    return Promise.reject(notInSession('transaction'));
+  }
+
+  /** Not supported: use `client.atomic`. */
+  atomic(_unsupported: never): never {
+    throw notInSession('atomic');
+  }
+
+  /** Not supported: use `client.snapshot`. */
+  snapshot(_unsupported: never): Promise<never> {
+    return Promise.reject(notInSession('snapshot'));
+  }
+
   #put(key: string, value: unknown, wanted: WriteConditions, options: PutOptions): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
       this.#checkCapacity(key);
@@ -194,6 +212,13 @@ export class Session {
         'Nothing was sent. Start another session, call session.forget(key) for unneeded keys, or raise `keysMax`',
     );
   }
+}
+
+function notInSession(call: string): FulcrumError {
+  return invalidArgument(
+    'sessions do not support transactions, because a commit returns no versions to track. Nothing was sent; ' +
+      `use client.${call}, and read its keys at QUORUM`,
+  );
 }
 
 function checkKeysMax({ keysMax = SESSION_KEYS }: SessionOptions): number {

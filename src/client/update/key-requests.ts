@@ -12,6 +12,7 @@ import type { Dispatch } from '../calls/dispatch.js';
 import type { WriteRef } from '../calls/resolve.js';
 import { toMutateResult, type GetResult, type MutateResult } from '../results.js';
 import type { Contention } from './contention.js';
+import type { CallOptions } from '../calls/options.js';
 
 export interface UpdateContext {
   readonly clock: Clock;
@@ -35,6 +36,22 @@ export function unusedVersion({ clock, random }: UpdateContext): Version {
     sub: 0xffff_ffff,
     index: 0,
   };
+}
+
+export function readEncoded(
+  dispatch: Dispatch,
+  key: string,
+  options: CallOptions,
+  deadlineMs: number,
+  reservation?: Reservation,
+): Promise<Snapshot> {
+  return new Promise((resolve, reject) => {
+    const onRead = ({ value: _decoded, ...read }: GetResult, reply: Reply): void => {
+      const { value, encoding } = reply as ValueReply;
+      resolve({ ...read, encoded: value === null ? undefined : { bytes: new Uint8Array(value), encoding } });
+    };
+    dispatch.get(key, options, deadlineMs, { resolve: onRead, reject }, { reservation });
+  });
 }
 
 interface Caller {
@@ -71,21 +88,8 @@ export class KeyRequests {
   }
 
   read(reservation?: Reservation): Promise<Snapshot> {
-    return new Promise((resolve, reject) => {
-      this.context.dispatch.get(
-        this.#key,
-        { level: this.#level, signal: this.#controller?.signal },
-        this.#deadlineMs,
-        {
-          resolve: ({ value: _decoded, ...read }, reply) => {
-            const { value, encoding } = reply as ValueReply;
-            resolve({ ...read, encoded: value === null ? undefined : { bytes: new Uint8Array(value), encoding } });
-          },
-          reject,
-        },
-        { reservation },
-      );
-    });
+    const options = { level: this.#level, signal: this.#controller?.signal };
+    return readEncoded(this.context.dispatch, this.#key, options, this.#deadlineMs, reservation);
   }
 
   /**

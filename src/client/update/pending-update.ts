@@ -3,14 +3,11 @@ import type { FulcrumError } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import type { Timer } from '../../ports/clock.js';
 import type { EncodedValue } from '../../ports/value-codec.js';
-import { TICK_MS } from '../timer-wheel.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
 import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
 import type { Change, UpdateResult } from './types.js';
 import { timedOut } from './update-errors.js';
-
-/** Delays an update's generic timeout error, so that a request in flight can fail first with a more specific error. */
-const DEADLINE_GRACE_MS = 3 * TICK_MS;
+import { DEADLINE_GRACE_MS } from './retry-limits.js';
 
 /** The arguments of a call, validated and copied when the call is made. */
 export interface UpdatePlan {

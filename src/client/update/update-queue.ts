@@ -9,6 +9,13 @@ import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.j
 import { expectedVersion, type Invocation, type PendingUpdate } from './pending-update.js';
 import { UpdateBatch } from './update-batch.js';
 import { timedOut, tooManyAttempts } from './update-errors.js';
+import {
+  BACKOFF_MAX_MS,
+  BACKOFF_MIN_MS,
+  IMMEDIATE_RETRIES,
+  WRITE_RESERVE_MS,
+  WRITE_RESERVE_SHARE,
+} from './retry-limits.js';
 
 /**
  * The maximum number of updates per batch. Each gets its own version index, so this must not exceed VERSION_INDEX_MAX.
@@ -20,18 +27,6 @@ const BATCH_UPDATES_MAX = 10_000;
  */
 const SLICE_MIN_MS = 2;
 const SLICE_MAX_MS = 100;
-/** Bounds of the exponential backoff, with full jitter, after a conflict. */
-const BACKOFF_MIN_MS = 2;
-const BACKOFF_MAX_MS = 1_000;
-/** Retries that need no backoff if they reserve the key. */
-const IMMEDIATE_RETRIES = 3;
-/**
- * The time that must remain before an update's deadline for its write to be sent. Twice the last write's duration is
- * added.
- */
-const WRITE_RESERVE_MS = 50;
-/** The largest share of an update's timeout that is reserved for its write. */
-const WRITE_RESERVE_SHARE = 0.25;
 /** How many queued updates register their opIds while they wait. */
 const MARK_AHEAD = 4;
 /** From this duration of a write, early notice of its commit is worth an extra request. */

@@ -11,8 +11,7 @@ import { PendingUpdate, type UpdatePlan } from './pending-update.js';
 import type { Change, UpdateResult } from './types.js';
 import { aborted, clientClosed, queueFull } from './update-errors.js';
 import { UpdateQueue } from './update-queue.js';
-
-const DEFAULT_ATTEMPTS = 25;
+import { checkAttempts } from './retry-limits.js';
 
 export class Updater {
   readonly #queues = new Map<string, UpdateQueue>();
@@ -59,16 +58,13 @@ export class Updater {
     checkChange(change);
     checkOptions('update', options, UPDATE, this.context.dispatch.warn);
     checkKey(key);
-    const { opId, ttlMs, attempts = DEFAULT_ATTEMPTS, timeoutMs = this.settings.timeoutMs } = options;
-    if (!Number.isSafeInteger(attempts) || attempts < 1) {
-      refuse(`attempts must be a whole number of at least 1, not ${String(attempts)}`);
-    }
+    const { opId, ttlMs, attempts, timeoutMs = this.settings.timeoutMs } = options;
     return {
       key,
       change,
       level: majorityLevel(options.level, this.context.dispatch.level(options)),
       timeoutMs: checkTimeout('timeoutMs', timeoutMs),
-      attemptsMax: attempts,
+      attemptsMax: checkAttempts(attempts),
       ttlMs: ttlMs === undefined ? undefined : checkTtl(ttlMs),
       idempotent: opId === undefined ? undefined : new IdempotentUpdate(this.context, key, checkName(opId)),
     };

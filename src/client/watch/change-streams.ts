@@ -134,6 +134,9 @@ export class ChangeStreams {
     this.#probe ??= new IsolationProbe(this.#deps.reads, this.#range.from, nowMs);
     void this.#probe.poll(unreachable, nowMs);
     if (!this.#probe.isIsolated) return;
+    // An attempt in flight may only be queued behind those of other watches.
+    const mayOpen = (node: string): boolean => this.#streams.has(node) && !this.#routes.keepsFailing(node);
+    if (this.#meetsMajorities((node) => !unreachable.includes(node) || mayOpen(node))) return;
     const message =
       `changes cannot be watched: this client cannot stream from ${unreachable.join(', ')} and would miss writes. ` +
       'Make those nodes reachable (connect without `discover: false`, or through `fulcrum balance`), or watch through ' +
@@ -211,7 +214,7 @@ export class ChangeStreams {
   #checkCoverage(): void {
     const verdict = this.#coverage.judge(this.#deps.nodes.ring.userReplicaSets);
     if (verdict === 'broken') this.#events.broken();
-    else if (verdict === 'whole' && !this.#isBegun) {
+    else if (verdict === 'complete' && !this.#isBegun) {
       this.#isBegun = true;
       this.#events.begun();
     }

@@ -35,6 +35,11 @@ export class StreamRoutes {
     return this.#failures.has(node);
   }
 
+  /** Whether so many attempts in a row have failed that the next one is unlikely to succeed. */
+  keepsFailing(node: string): boolean {
+    return (this.#failures.get(node)?.count ?? 0) >= EAGER_ATTEMPTS;
+  }
+
   opened(node: string, address: string): void {
     this.#failures.delete(node);
     if ((this.#answered.get(address) ?? node) !== node) this.#hasBalancer = true;

@@ -59,7 +59,9 @@ export class WatchCursors {
     if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded))) refuse(NOT_OURS);
     const [fingerprint, atMs, positions, through] = JSON.parse(new TextDecoder().decode(sealed.encoded)) as Written;
     if (fingerprint !== rangeFingerprint(this.range))
-      refuse('the cursor was made with another range: pass the same prefix, from and to, or begin without a cursor');
+      refuse(
+        'the cursor was made with another range: pass the same key, prefix, from and to, or begin without a cursor',
+      );
     if (nowMs - atMs > CURSOR_LIFETIME_MS) refuse(TOO_OLD);
     return {
       atMs,

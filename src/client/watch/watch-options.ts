@@ -1,9 +1,13 @@
 /** The options of `watch` and the changes that it delivers. */
 import type { OptionNames } from '../../core/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
-import type { RangeOptions } from '../scan/scan-options.js';
+import { rangeOf, type RangeOptions } from '../scan/scan-options.js';
+import { keyAfter, type KeyRange } from '../../core/scan/key-range.js';
+import { checkKey, refuse } from '../calls/settings.js';
 
 export interface WatchOptions extends Omit<RangeOptions, 'reverse'> {
+  /** Watches only this key. Cannot be combined with `prefix`, `from` or `to`. */
+  readonly key?: string | undefined;
   /**
    * Resumes after the change that had this cursor, in any process. The range must be the same. A cursor expires after
    * three hours, because deletions are purged after four.
@@ -16,6 +20,7 @@ export interface WatchOptions extends Omit<RangeOptions, 'reverse'> {
 }
 
 export const WATCH: OptionNames<WatchOptions> = {
+  key: true,
   prefix: true,
   from: true,
   to: true,
@@ -23,6 +28,15 @@ export const WATCH: OptionNames<WatchOptions> = {
   snapshot: true,
   signal: true,
 };
+
+/** Returns the range that the options select. Throws INVALID_ARGUMENT. */
+export function watchedRange({ key, prefix, from, to }: WatchOptions): KeyRange {
+  if (key === undefined) return rangeOf({ prefix, from, to });
+  if ((prefix ?? from ?? to) !== undefined)
+    refuse('a watch covers one key or a range: give key, or prefix, from and to');
+  checkKey(key);
+  return { from: key, to: keyAfter(key), reverse: false };
+}
 
 export interface WatchedChange<T = unknown> {
   readonly key: string;

@@ -7,13 +7,12 @@ import type { Dispatch } from '../calls/dispatch.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { onAbort } from '../calls/aborts.js';
 import { refuse, signalOf } from '../calls/settings.js';
-import { rangeOf } from '../scan/scan-options.js';
 import { SharedReads } from './shared-reads.js';
 import { ChangeStreams } from './change-streams.js';
 import type { KeyListener } from './key-listener.js';
 import { Watcher, type WatcherDeps } from './watcher.js';
 import { WatchCursors } from './watch-cursors.js';
-import { WATCH, type WatchOptions } from './watch-options.js';
+import { WATCH, watchedRange, type WatchOptions } from './watch-options.js';
 import { lockQueuesAmong, mayBeLockQueue } from '../../core/lock-queue.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 
@@ -54,7 +53,7 @@ export class Watches {
     if (this.#open.size >= WATCHES_MAX)
       throw new FulcrumError({ code: 'OVERLOADED', message: TOO_MANY, definite: true, retryable: true });
     const { cursor, snapshot = false } = options;
-    const range = rangeOf({ prefix: options.prefix, from: options.from, to: options.to });
+    const range = watchedRange(options);
     const signal = signalOf(options);
     if (cursor !== undefined && snapshot) refuse('a watch cannot have both a cursor and a snapshot: give one of them');
     const cursors = this.#cursors(range);

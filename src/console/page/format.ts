@@ -31,8 +31,8 @@ export function bytes(count: number): string {
   return `${Number((count / 1_024 ** power).toPrecision(3))} ${units[power]!}`;
 }
 
-export function share(part: number, whole: number): number | undefined {
-  return whole === 0 ? undefined : part / whole;
+export function share(part: number, total: number): number | undefined {
+  return total === 0 ? undefined : part / total;
 }
 
 export function plural(count: number, word: string): string {

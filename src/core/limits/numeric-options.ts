@@ -4,16 +4,16 @@ import { checkOptions } from '../option-names.js';
 
 interface Bounds {
   readonly above?: number;
-  readonly least?: number;
-  readonly most?: number;
-  readonly whole?: boolean;
+  readonly min?: number;
+  readonly max?: number;
+  readonly integer?: boolean;
 }
 
 /** Returns `value` if it is within the bounds. Otherwise throws INVALID_ARGUMENT stating them. */
 export function checked(name: string, value: number, bounds: Bounds): number {
-  const { above = -Infinity, least = -Infinity, most = Number.MAX_VALUE, whole = false } = bounds;
-  const isNumber = typeof value === 'number' && (!whole || Number.isSafeInteger(value));
-  if (isNumber && value > above && value >= least && value <= most) return value;
+  const { above = -Infinity, min = -Infinity, max = Number.MAX_VALUE, integer = false } = bounds;
+  const isNumber = typeof value === 'number' && (!integer || Number.isSafeInteger(value));
+  if (isNumber && value > above && value >= min && value <= max) return value;
   throw invalidArgument(`${name} must be ${describe(bounds)}, not ${String(value)}`);
 }
 
@@ -37,11 +37,11 @@ export function checkedNumbers<Name extends string>(
   return Object.fromEntries(values) as Record<Name, number>;
 }
 
-function describe({ above, least, most, whole }: Bounds): string {
+function describe({ above, min, max, integer }: Bounds): string {
   const limits = [
     above === undefined ? '' : `above ${above}`,
-    least === undefined ? '' : `at least ${least}`,
-    most === undefined ? '' : `at most ${most}`,
+    min === undefined ? '' : `at least ${min}`,
+    max === undefined ? '' : `at most ${max}`,
   ].filter((limit) => limit !== '');
-  return [whole === true ? 'a whole number' : 'a number', limits.join(' and ')].join(' ').trimEnd();
+  return [integer === true ? 'a whole number' : 'a number', limits.join(' and ')].join(' ').trimEnd();
 }

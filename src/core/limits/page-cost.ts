@@ -33,3 +33,11 @@ export function pageCost(keys: readonly string[], perByte: number): number {
     keys.reduce((sum, key) => sum + 1 + key.length * perByte, 0),
   );
 }
+
+/**
+ * Returns the cost of a request for `keys` keys whose size costs `sizeTokens`. A transaction cannot shrink like a page,
+ * so its further keys never raise the cost above the burst size.
+ */
+export function keysCost(keys: number, sizeTokens: number, burst: number): number {
+  return Math.max(1 + sizeTokens, Math.min(keys + sizeTokens, burst));
+}

@@ -27,7 +27,7 @@ export interface TokenBucketOptions {
   readonly burst?: number | undefined;
 }
 
-/** The rate limit of one client at one node. Each request, and each value of a scan, costs one token. */
+/** One client's rate limit at one node. Each request, value of a scan and key of a transaction costs one token. */
 export interface ClientLimit extends TokenBucketOptions {
   /** Extra tokens charged per byte of key and value. Default 0. */
   readonly perByte?: number | undefined;
@@ -71,7 +71,7 @@ export class TokenBucket {
 
   /** Takes `cost` tokens if all are available. Throws INVALID_ARGUMENT if `cost` exceeds `burst`. */
   tryTake(cost: number, nowMs: number): Grant | Refusal {
-    if (!(cost >= 0 && cost <= this.burst)) checked('cost', cost, { least: 0, most: this.burst });
+    if (!(cost >= 0 && cost <= this.burst)) checked('cost', cost, { min: 0, max: this.burst });
     this.#fill(nowMs);
     const left = this.#tokens - cost;
     if (left < -ROUNDING * this.burst) return refusedFor(this.#untilHolds(cost, nowMs));

@@ -7,6 +7,7 @@ import type { MemberStatus } from '../members/member-status.js';
 import type { OperationKind } from '../receipt.js';
 import type { CounterfactualTally } from './counterfactual-tally.js';
 import type { LiveLink, LivePolicy, LiveRepair, StalenessEstimate } from './live-sample.js';
+import type { TransactionStatus } from '../members/membership-config.js';
 
 /** A node's current status, and its repair counters since startup. */
 export interface NodeState {
@@ -29,6 +30,7 @@ export interface MemberStats {
   readonly lost: readonly string[];
   /** This node's progress in the current rebalance step, from 0 to 1. */
   readonly moved: number;
+  readonly transactions?: TransactionStatus | undefined;
 }
 
 /** The link to another node. */

@@ -13,12 +13,16 @@ export interface ReportedCopy {
   readonly ballot: Ballot;
 }
 
+/** What the transaction that locks a copy does to the key if it commits. */
+export type ReportedLock = 'put' | 'delete' | 'check';
+
 export interface ReplicaAnswer {
   readonly node: string;
   /** Whether the node is still receiving the key in a rebalance. */
   readonly isLearner: boolean;
   /** Null if the replica has no record of the key; undefined if it did not report. */
   readonly copy: ReportedCopy | null | undefined;
+  readonly lock?: ReportedLock | undefined;
   /** Why the replica did not report. */
   readonly problem?: string | undefined;
 }

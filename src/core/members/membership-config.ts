@@ -30,6 +30,15 @@ export interface MembershipConfig {
   readonly logs: Readonly<{ [node: string]: string }>;
   /** In a cluster without zones, null until the first change to the nodes or the replication factor. */
   readonly layout: Layout | null;
+  /** Set once transactions are enabled, which excludes older releases (rule T13). Every transition keeps it. */
+  readonly transactions?: true | undefined;
+}
+
+/** `automatic`: the cluster is new, so its first transaction enables them. `disabled`: an operator must. */
+export type TransactionStatus = 'enabled' | 'automatic' | 'disabled';
+
+export function withTransactions(config: MembershipConfig): MembershipConfig {
+  return config.transactions ? config : { ...config, epoch: config.epoch + 1, transactions: true };
 }
 
 /** The membership configuration of a new cluster. */
@@ -72,7 +81,7 @@ export function withoutLost(
     ...Object.fromEntries(lost.map((node) => [node, LOST_WAL_ID])),
   };
   const layout = config.layout && withStepCancelled(config.layout);
-  return { epoch: config.epoch + jump, learner: null, logs, layout };
+  return { ...config, epoch: config.epoch + jump, learner: null, logs, layout };
 }
 
 /**

@@ -28,6 +28,9 @@ export interface AcceptedLoss {
 
 export type MemberChange = LayoutChange | AcceptedLoss;
 
+/** Any change to the membership configuration that an operator can request. */
+export type ConfigChange = MemberChange | { readonly kind: 'enable-transactions' };
+
 /** Whether the cluster has zones or has been asked to adopt them. Older releases cannot use such a layout. */
 export function usesZones(layout: (Membership & Partial<Pick<Layout, 'goal'>>) | null): boolean {
   return (layout?.zones ?? layout?.goal?.zones) !== undefined;

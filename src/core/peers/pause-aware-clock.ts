@@ -7,7 +7,12 @@ export class PauseAwareClock {
   #tickedAtMs: number | undefined;
 
   /** @param stepMaxMs - the most that the clock advances between two ticks */
-  constructor(private readonly stepMaxMs: number) {}
+  constructor(private stepMaxMs: number) {}
+
+  /** Changes the most that the clock advances until the next tick. Call it directly after a tick. */
+  limitStep(stepMaxMs: number): void {
+    this.stepMaxMs = stepMaxMs;
+  }
 
   /** Advances the clock. Call at least every `stepMaxMs`. */
   tick(nowMs: number): void {

@@ -1,11 +1,12 @@
 /** Pure functions that apply operations to a key's state (docs/protocol.md rules 6b, 7b, 7c and 13). */
 import type { Ballot, Micros, ProcessId } from './ballot.js';
-import { expiryOf, isLookUp, KEEP_EXPIRY, type Mutation, type Operation } from './operation.js';
+import { expiryOf, isLookUp, isTentative, KEEP_EXPIRY, type Mutation, type Operation } from './operation.js';
 import { State, type StateFields } from './state.js';
 import { OpWindow, type WindowEntry } from './op-window.js';
 import { sameVersion, versionOf, type Version } from './version.js';
 import { addTo, type CounterResult, type Increment } from './counter.js';
 import { counterEntry, recordedCounter } from './counter-entry.js';
+import { INTENT_LIFETIME_MS, sameAttempt, type Intent, type Lock, type Release } from './intent.js';
 
 export type Outcome =
   | {
@@ -25,7 +26,13 @@ export type Outcome =
       readonly superseded?: boolean;
       /** The result of an increment. */
       readonly counter?: CounterResult | undefined;
+      /** True for a lock, and for a release that discards its write. */
+      readonly keepsValue?: true;
     }
+  /** A transaction has locked the key. Nothing was recorded (rule T7). */
+  | { readonly kind: 'blocked'; readonly intent: Intent }
+  /** The condition of a tentative put failed. Nothing was recorded (rule T4). */
+  | { readonly kind: 'conflict' }
   /** The operation id was already used with a different payload. */
   | { readonly kind: 'op-mismatch' }
   /** The operation is older than the key's deduplication history, so it is unknown whether it was already applied. */
@@ -36,7 +43,7 @@ export type Decided = Extract<Outcome, { readonly kind: 'applied' | 'mismatch' }
 
 /** Whether the operation stored or deleted a value in this round. */
 export function writesValue(outcome: Outcome): boolean {
-  return outcome.kind === 'applied' && !outcome.replayed && outcome.superseded !== true;
+  return outcome.kind === 'applied' && !outcome.replayed && outcome.superseded !== true && outcome.keepsValue !== true;
 }
 
 export interface ApplyContext {
@@ -58,7 +65,7 @@ interface Applied {
   readonly outcomes: readonly Outcome[];
 }
 
-type Draft = { -readonly [Field in keyof StateFields]: StateFields[Field] };
+type Draft = { -readonly [Field in keyof StateFields]-?: StateFields[Field] };
 
 /**
  * Applies operations to a key's state in order. A retried operation returns its recorded outcome and is not applied
@@ -70,7 +77,7 @@ export function applyOperations(base: State, operations: readonly Operation[], c
   let changed = false;
   for (let index = 0; index < operations.length; index += 1) {
     const op = operations[index]!;
-    const known = recordedOutcome(draft, op) ?? supersededOutcome(draft, op, context.now);
+    const known = outcomeWithoutChange(draft, op, context.now);
     changed ||= known === undefined;
     // A last-writer-wins write takes its version from its operation id, so the version is the same if it is retried
     // through consensus.
@@ -111,6 +118,26 @@ export function lwwState(op: Operation): State {
   });
 }
 
+/** Returns the intent that the operation would have to wait for, if there is one. */
+export function blockingIntent(state: State, op: Operation, now: Micros): Intent | undefined {
+  if (state.intent === null) return undefined;
+  const outcome = outcomeWithoutChange(draftOf(state, null), op, now);
+  return outcome?.kind === 'blocked' ? outcome.intent : undefined;
+}
+
+/** Returns the outcome of an operation that leaves the state as it is, or undefined if the operation must be applied. */
+function outcomeWithoutChange(draft: Draft, op: Operation, now: Micros): Outcome | undefined {
+  const { mutation } = op;
+  const { intent } = draft;
+  if (mutation.kind === 'release') return undefined;
+  if (mutation.kind === 'lock')
+    return intent === null || sameAttempt(intent.attempt, mutation.attempt) ? undefined : { kind: 'blocked', intent };
+  const known = recordedOutcome(draft, op) ?? supersededOutcome(draft, op, now);
+  if (known !== undefined) return known;
+  if (intent !== null) return { kind: 'blocked', intent };
+  return isTentative(mutation) && !holds(draft, mutation) ? { kind: 'conflict' } : undefined;
+}
+
 function recordedOutcome(draft: Draft, op: Operation): Outcome | undefined {
   const entry = draft.window.find(op.id);
   if (entry !== undefined) {
@@ -137,12 +164,9 @@ function supersededOutcome({ window }: Draft, { form, id }: Operation, now: Micr
 }
 
 function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyContext): Outcome {
-  // Rule 15: a mutation that finds the value expired writes the tombstone too, also when its own condition fails.
-  if (draft.value !== null && draft.expiresAt > 0 && draft.expiresAt <= context.now) {
-    draft.value = null;
-    draft.expiresAt = 0;
-    draft.version = version;
-  }
+  if (op.mutation.kind === 'lock') return applyLock(draft, op.mutation, version, context.now);
+  if (op.mutation.kind === 'release') return applyRelease(draft, op, op.mutation, version, context);
+  expire(draft, version, context.now);
   if (op.mutation.kind === 'increment') return applyIncrement(draft, op, op.mutation, version, context);
   const existed = draft.value !== null;
   const applied = holds(draft, op.mutation);
@@ -157,6 +181,46 @@ function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyC
   }
   record(draft, op, { applied, existed, weak }, context);
   return { kind: applied ? 'applied' : 'mismatch', version: draft.version, existed, weak, replayed: false };
+}
+
+/** Rule 15: a mutation that finds the value expired writes the tombstone too, also when its own condition fails. */
+function expire(draft: Draft, version: Version, now: Micros): void {
+  if (draft.value === null || draft.expiresAt === 0 || draft.expiresAt > now) return;
+  draft.value = null;
+  draft.expiresAt = 0;
+  draft.version = version;
+}
+
+/** Rule T1. The key has no intent, or this attempt's. */
+function applyLock(draft: Draft, lock: Lock, stamp: Version, now: Micros): Outcome {
+  const { attempt, holdMs, write } = lock;
+  if (draft.intent === null) {
+    expire(draft, stamp, now);
+    const recoverAt = Math.floor(now) + INTENT_LIFETIME_MS * 1_000;
+    if (holds(draft, lock)) draft.intent = { attempt, holdMs, recoverAt, stamp, write };
+  }
+  const { intent, weak } = draft;
+  const version = intent === null || write === null ? draft.version : intent.stamp;
+  const kind = intent === null ? 'mismatch' : 'applied';
+  return { kind, version, existed: draft.value !== null, weak, replayed: false, keepsValue: true };
+}
+
+/** Rule T2. */
+function applyRelease(draft: Draft, op: Operation, release: Release, version: Version, context: ApplyContext): Outcome {
+  const { intent, weak } = draft;
+  const existed = draft.value !== null;
+  const isHeld = intent !== null && sameAttempt(intent.attempt, release.attempt);
+  if (isHeld) draft.intent = null;
+  const write = isHeld && release.stamp !== null && sameVersion(release.stamp, intent.stamp) ? intent.write : null;
+  if (write === null)
+    return { kind: 'applied', version: draft.version, existed, weak, replayed: false, keepsValue: true };
+  draft.value = write.value;
+  draft.encoding = write.value === null ? 'bytes' : write.encoding;
+  draft.expiresAt = write.value === null ? 0 : write.expiresAt;
+  draft.version = version;
+  draft.weak = false;
+  record(draft, op, { applied: true, existed, weak }, context);
+  return { kind: 'applied', version, existed, weak, replayed: false };
 }
 
 function applyIncrement(
@@ -232,5 +296,6 @@ function draftOf(base: State, owner: ProcessId | null): Draft {
     weak: base.weak,
     window: base.window,
     windowFloor: base.windowFloor,
+    intent: base.intent,
   };
 }

@@ -4,6 +4,8 @@ import { hashBytes, hashText } from '../hash.js';
 import type { ValueEncoding } from './state.js';
 import { formatVersion, NO_VERSION, sameVersion, type Version } from './version.js';
 import type { Increment } from './counter.js';
+import { pendingBytes, type Lock, type Release } from './intent.js';
+import { transactionBytes, transactionFingerprint, type Transaction } from './transaction.js';
 
 /** The precondition of a conditional write. */
 export type Expectation = 'absent' | Version;
@@ -18,6 +20,8 @@ export type Mutation =
        */
       readonly ttlMs: number;
       readonly expect: Expectation | null;
+      /** Set on a write to a transaction slot: a failed condition is not recorded (rule T4). */
+      readonly isTentative?: true;
     }
   | {
       readonly kind: 'delete';
@@ -25,11 +29,34 @@ export type Mutation =
       /** Replaces the computed fingerprint, for a no-op that stands for an increment (rule 26d). */
       readonly fingerprint?: number;
     }
-  | Increment;
+  | Increment
+  | Transaction
+  | Lock
+  | Release;
+
+/** Whether the mutation locks or releases a key. Such steps are idempotent, and skip the operation window (rule T3). */
+export function isStep(mutation: Mutation): mutation is Lock | Release {
+  return mutation.kind === 'lock' || mutation.kind === 'release';
+}
+
+export function isTransactional(mutation: Mutation): mutation is Transaction | Lock | Release {
+  return mutation.kind === 'transaction' || isStep(mutation);
+}
+
+export function isTentative(mutation: Mutation): boolean {
+  return mutation.kind === 'put' && mutation.isTentative === true;
+}
+
+/** Returns the approximate size of the values that the mutation carries. */
+export function payloadBytes(mutation: Mutation): number {
+  if (mutation.kind === 'put') return mutation.value.length;
+  if (mutation.kind === 'lock') return pendingBytes(mutation);
+  return mutation.kind === 'transaction' ? transactionBytes(mutation) : 0;
+}
 
 /** Whether the outcome depends on the key's current state, so that the mutation needs consensus under every policy. */
 export function readsState({ kind, expect }: Mutation): boolean {
-  return expect !== null || kind === 'increment';
+  return expect !== null || (kind !== 'put' && kind !== 'delete');
 }
 
 /** Returns the operation that a receipt names. An increment stores a value, so it counts as a put. */
@@ -78,10 +105,13 @@ export function makeOperation(id: Ballot, form: Form, mutation: Mutation): Opera
 /** Returns the expiry time, or 0 for none. It depends only on the operation, so every retry writes the same state. */
 export function expiryOf(op: Operation): Micros {
   const { mutation } = op;
-  return mutation.kind !== 'delete' && mutation.ttlMs > 0 ? op.id.time + mutation.ttlMs * 1_000 : 0;
+  return (mutation.kind === 'put' || mutation.kind === 'increment') && mutation.ttlMs > 0
+    ? op.id.time + mutation.ttlMs * 1_000
+    : 0;
 }
 
 export function fingerprintOf(mutation: Mutation): number {
+  if (isTransactional(mutation)) return mutation.kind === 'transaction' ? transactionFingerprint(mutation) : 0;
   if (mutation.kind === 'increment')
     return hashText(`${mutation.by} ${mutation.min} ${mutation.max} ${mutation.ttlMs}`, 2) >>> 0;
   const { expect } = mutation;

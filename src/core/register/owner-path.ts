@@ -73,7 +73,7 @@ export function ownerBallot(
 
 /**
  * Applies an owner's operation to the record (rules 5 and 6b). Returns undefined if the next ballot cannot be accepted,
- * or if the operation is a duplicate or too old; the caller must then handle it separately.
+ * or if the operation is a duplicate, too old or blocked; the caller must then handle it separately.
  */
 export function applyOwnerWrite(
   record: ReplicaRecord,
@@ -88,7 +88,8 @@ export function applyOwnerWrite(
   const { state, outcomes } = applyOperations(base, [operation], terms);
   const outcome = outcomes[0];
   if (state === base || (outcome?.kind !== 'applied' && outcome?.kind !== 'mismatch')) return undefined;
-  const maxOpTime = Math.max(record.maxOpTime, operation.id.time, state.windowFloor);
+  const recordedTime = outcome.keepsValue === true ? 0 : operation.id.time;
+  const maxOpTime = Math.max(record.maxOpTime, recordedTime, state.windowFloor);
   return { record: { promised: ballot, accepted: ballot, state, maxOpTime }, outcome };
 }
 

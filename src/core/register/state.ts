@@ -2,6 +2,7 @@
 import type { Micros, ProcessId } from './ballot.js';
 import { OpWindow } from './op-window.js';
 import { NO_VERSION, sameVersion, type Version } from './version.js';
+import { pendingBytes, sameIntent, type Intent } from './intent.js';
 
 /** Tells clients how to decode a value. Nodes treat values as opaque bytes. */
 export type ValueEncoding = 'bytes' | 'msgpack';
@@ -28,6 +29,8 @@ export interface StateFields {
    * unrecognized.
    */
   readonly windowFloor: Micros;
+  /** The lock of a transaction, if the key has one. */
+  readonly intent?: Intent | null;
 }
 
 /** A key's encoded state, with the byte offsets of its deduplication window and value. */
@@ -49,6 +52,7 @@ export class State implements StateFields {
   readonly blind: boolean;
   readonly weak: boolean;
   readonly windowFloor: Micros;
+  readonly intent: Intent | null;
   // Once the state is encoded, `#value` and `#window` are cleared and their getters return views into the encoded
   // bytes.
   #value: Uint8Array | null = null;
@@ -68,6 +72,7 @@ export class State implements StateFields {
     this.blind = fields.blind;
     this.weak = fields.weak;
     this.windowFloor = fields.windowFloor;
+    this.intent = fields.intent ?? null;
     if (packed !== undefined) this.keepPacked(packed);
     else {
       this.#value = fields.value!;
@@ -94,9 +99,10 @@ export class State implements StateFields {
     return this.#valueAt < 0 ? 0 : this.#packed.length - this.#valueAt;
   }
 
-  /** The combined size of the value and the deduplication window, in bytes. */
+  /** The combined size of the value, any pending value and the deduplication window, in bytes. */
   get size(): number {
-    return this.valueLength + (this.#window?.bytes.length ?? this.#windowEnd - this.#windowAt);
+    const pending = this.intent === null ? 0 : pendingBytes(this.intent);
+    return pending + this.valueLength + (this.#window?.bytes.length ?? this.#windowEnd - this.#windowAt);
   }
 
   /** The cached encoding, so that a state is encoded only once for both storage and the network. */
@@ -118,8 +124,20 @@ export class State implements StateFields {
 
   /** Returns a copy with the given fields replaced. */
   with(changes: Partial<StateFields>): State {
-    const { version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor } = this;
-    return new State({ version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor, ...changes });
+    const { version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor, intent } = this;
+    return new State({
+      version,
+      value,
+      encoding,
+      expiresAt,
+      owner,
+      blind,
+      weak,
+      window,
+      windowFloor,
+      intent,
+      ...changes,
+    });
   }
 
   /** Returns the state of a key with no record. Operations up to `floor` may have been garbage collected. */
@@ -142,6 +160,16 @@ export class State implements StateFields {
     return Math.max(this.windowFloor, this.window.latest);
   }
 
+  /** Whether a transaction may have committed a write that this state does not show yet. */
+  get hasPendingWrite(): boolean {
+    return this.intent !== null && this.intent.write !== null;
+  }
+
+  /** When the sweeper must recover the intent or expire the value; 0 for never. Stores index this time. */
+  get sweepAt(): Micros {
+    return this.intent === null ? this.expiresAt : this.intent.recoverAt;
+  }
+
   isExpired(now: Micros): boolean {
     return this.hasValue && this.expiresAt > 0 && this.expiresAt <= now;
   }
@@ -157,11 +185,15 @@ export function sameState(a: State, b: State): boolean {
       a.blind === b.blind &&
       a.weak === b.weak &&
       a.windowFloor === b.windowFloor &&
-      a.owner?.node === b.owner?.node &&
-      a.owner?.incarnation === b.owner?.incarnation &&
+      sameOwner(a.owner, b.owner) &&
+      sameIntent(a.intent, b.intent) &&
       sameBytes(a.value, b.value) &&
       sameBytes(a.window.bytes, b.window.bytes))
   );
+}
+
+function sameOwner(a: ProcessId | null, b: ProcessId | null): boolean {
+  return a?.node === b?.node && a?.incarnation === b?.incarnation;
 }
 
 export function sameBytes(a: Uint8Array | null, b: Uint8Array | null): boolean {

@@ -64,7 +64,13 @@ export type RepairRequest =
   /** Request the recent writes to this key that the receiver acknowledged as coordinator. */
   | { readonly kind: 'acknowledged'; readonly key: string }
   /** Exchange membership configurations, and ask whether the sender's WAL shows signs of data loss (rule 2). */
-  | { readonly kind: 'membership'; readonly config: MembershipConfig; readonly votes: boolean }
+  | {
+      readonly kind: 'membership';
+      readonly config: MembershipConfig;
+      readonly votes: boolean;
+      /** Set if the sender knows of no node that ran an older release (rule T13). Needs wire version 12. */
+      readonly isNewCluster?: true | undefined;
+    }
   /** Make this node a learner or, if `hasSynced`, promote it to voter (rule 18). */
   | { readonly kind: 'exchange'; readonly voterId: VoterId; readonly hasSynced: boolean }
   /** Request the receiver's rebalance progress in this membership epoch (rules 18c to 18e). */
@@ -121,6 +127,8 @@ export type RepairReply =
       readonly config: MembershipConfig;
       readonly votes: boolean;
       readonly lossEvidence: string;
+      /** Set only if the request had it too. */
+      readonly isNewCluster?: true | undefined;
     }
   /** Rebalance progress, from 0 to 1000. */
   | { readonly kind: 'moved'; readonly permille: number }

@@ -8,7 +8,7 @@ import { highest, type ReplicaRecord } from '../register/register.js';
 import type { Inspection } from './repair-message.js';
 
 export function inspect({ promised, accepted, state, maxOpTime }: ReplicaRecord): Inspection {
-  return { promised, accepted, isTombstone: state?.hasValue === false, maxOpTime };
+  return { promised, accepted, isTombstone: state?.hasValue === false && state.intent === null, maxOpTime };
 }
 
 /** Returns the ballot to purge if all `count` replicas hold the same tombstone and it is older than `before`. */

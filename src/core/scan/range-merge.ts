@@ -74,7 +74,7 @@ function mergeIdentical(listings: readonly Listing[], { level, replicasOf }: Mer
       );
     }
     const { answered, isAgreed } = set;
-    const status = isAgreed ? row.status : 'differs';
+    const status = isAgreed && row.status !== 'pending' ? row.status : 'differs';
     if (answered !== 0) merged.push({ row, replicas, status, content: row.content, holding: answered, answered });
   }
   return merged;
@@ -131,6 +131,7 @@ function takeKey(
     isMixed ||= row.status !== best!.status;
   }
   if (best === undefined) return undefined;
-  const isAgreed = !isMixed && countBits(holding) >= requiredReplicas(level, replicas.length);
+  const isAgreed =
+    !isMixed && best.status !== 'pending' && countBits(holding) >= requiredReplicas(level, replicas.length);
   return { row: best, replicas, status: isAgreed ? best.status : 'differs', content, holding, answered };
 }

@@ -11,8 +11,8 @@ const ROW_BYTES = 64;
 /** The parts of a state that a scan returns to its caller. */
 export type RowContent = Pick<StateFields, 'version' | 'value' | 'encoding' | 'expiresAt' | 'weak'>;
 
-/** Expiry is judged by the clock of the replica that lists the row. */
-export const ROW_STATUSES = ['live', 'deleted', 'expired'] as const;
+/** Expiry is judged by the clock of the replica that lists the row. A `pending` row has a transaction's pending write. */
+export const ROW_STATUSES = ['live', 'deleted', 'expired', 'pending'] as const;
 export type RowStatus = (typeof ROW_STATUSES)[number];
 
 /** One replica's durable record of a key. A record that holds only a promise has no row. */
@@ -86,6 +86,7 @@ export interface RangeReply {
 export function storedRowOf(key: string, { accepted, state }: ReplicaRecord): StoredRow | undefined {
   if (state === null) return undefined;
   const bytes = utf8Length(key) + state.valueLength;
+  if (state.hasPendingWrite) return { key, accepted, status: 'pending', content: null, expiresAt: 0, bytes };
   if (!state.hasValue) return { key, accepted, status: 'deleted', content: null, expiresAt: 0, bytes };
   return { key, accepted, status: 'live', content: state, expiresAt: state.expiresAt, bytes };
 }

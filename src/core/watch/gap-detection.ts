@@ -92,15 +92,15 @@ export class GapDetector {
   }
 
   /**
-   * Returns `whole` if no majority-acknowledged write can be missed, `waiting` if too few nodes have responded to
+   * Returns `complete` if no majority-acknowledged write can be missed, `waiting` if too few nodes have responded to
    * start, or `broken` if writes may have been missed and the watcher must rescan.
    */
-  judge(replicaSets: readonly (readonly string[])[]): 'whole' | 'waiting' | 'broken' {
+  judge(replicaSets: readonly (readonly string[])[]): 'complete' | 'waiting' | 'broken' {
     this.#closeGaps(replicaSets);
     const isComplete = meetsMajorities(replicaSets, (node) => this.#logs.get(node)?.isCovered === true);
     if (!isComplete) return this.#hasBegun ? 'broken' : 'waiting';
     this.#hasBegun = true;
-    return 'whole';
+    return 'complete';
   }
 
   /** Whether the watch has started and other nodes' change logs have made up for every gap in a node's log. */

@@ -17,6 +17,8 @@ export interface NodeReadiness extends NodeIdentity {
   readonly joining: boolean;
   /** The cluster's zones, judged by the nodes that this one reaches. Absent in a cluster without zones. */
   readonly zones?: readonly ZoneStatus[] | undefined;
+  /** Absent on nodes before 0.3.0. */
+  readonly transactions?: NodeState['members']['transactions'];
   readonly stand: NodeState['policyState'];
   readonly repair: RepairReadiness;
 }
@@ -66,6 +68,7 @@ export function readinessOf(
       clockOffsetMs,
     })),
     ...(members.layout.zones && { zones: zoneStatuses(members.layout, available) }),
+    ...(members.transactions && { transactions: members.transactions }),
     stand: policyState,
     repair: { hints, treesComplete, keysScanned, comparing, progress, mended, conflicts },
   };

@@ -22,6 +22,8 @@ import { operationKind, type PendingRequest } from '../requests/pending-request.
 import type { Origin } from '../requests/request-check.js';
 import type { SampledWrite, WriteToTime } from '../requests/sampled-write.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { isStep } from '../../core/register/operation.js';
+import { slotNumber } from '../../core/transaction/slot.js';
 
 interface LiveStatsDeps {
   readonly cluster: string;
@@ -83,7 +85,7 @@ export class LiveStatsCollector implements LiveSource {
   /** Called before this node coordinates a read. */
   reading(pending: PendingRequest<GetRequest>): void {
     const { origin } = pending.source;
-    if (origin === 'self' || isInternalUserRequest(pending.request, origin)) return;
+    if (origin === 'self' || isInternalRequest(pending.request, origin)) return;
     this.#requests.events[pending.level].coordinatedReads += 1;
     this.#counterfactuals.reading(pending);
   }
@@ -92,7 +94,7 @@ export class LiveStatsCollector implements LiveSource {
   answered(pending: PendingRequest, reply: Reply): void {
     const { operation, level, startedMs, replicas } = pending;
     const { origin } = pending.source;
-    if (isInternalUserRequest(pending.request, origin)) return;
+    if (isInternalRequest(pending.request, origin)) return;
     const { clock, self } = this.#deps.context;
     // A forwarded request is counted by the node that received it first.
     if (origin !== 'peer')
@@ -112,7 +114,7 @@ export class LiveStatsCollector implements LiveSource {
 
   /** Records a request that was rejected before it was executed. */
   refused(request: GetRequest | MutateRequest, level: Level, reply: Reply, origin: Origin): void {
-    if (origin === 'peer' || isInternalUserRequest(request, origin)) return;
+    if (origin === 'peer' || isInternalRequest(request, origin)) return;
     this.#requests.add(operationKind(request), level, reply, 0, origin === 'client');
   }
 
@@ -196,7 +198,9 @@ export class LiveStatsCollector implements LiveSource {
   }
 }
 
-/** Whether the request is a node's internal access to the user list, which is not counted as traffic. */
-function isInternalUserRequest({ key }: GetRequest | MutateRequest, origin: Origin): boolean {
-  return origin !== 'client' && key === USERS_KEY;
+/** Whether the request is a transaction's step or a node's access to the user list. Neither counts as traffic. */
+function isInternalRequest(request: GetRequest | MutateRequest, origin: Origin): boolean {
+  if (origin === 'client') return false;
+  if (request.kind === 'mutate' && isStep(request.operation.mutation)) return true;
+  return request.key === USERS_KEY || slotNumber(request.key) !== undefined;
 }

@@ -182,10 +182,11 @@ export class PendingChanges {
       removed.add(key);
     } else records.set(key, record);
     if (overwrites !== true) this.#unlisted.add(key);
-    const expiresAt = record?.state?.expiresAt ?? 0;
-    if (expiresAt === 0) return;
-    this.#expiring.set(key, expiresAt);
-    this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
+    const expiresAt = record?.state?.sweepAt ?? 0;
+    if (expiresAt > 0) {
+      this.#expiring.set(key, expiresAt);
+      this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
+    } else if (this.#expiring.size > 0) this.#expiring.delete(key);
   }
 
   *#recordsOf(keys: Iterable<string>, count: number): Slices {

@@ -1,15 +1,21 @@
 /**
- * Handles operator requests to add or decommission nodes, change the replication factor or the zones, or accept data
- * loss (docs/protocol.md rule 18).
+ * Handles operator requests to add or decommission nodes, change the replication factor or the zones, accept data loss,
+ * or enable transactions (docs/protocol.md rules 18 and T13).
  */
 import type { ErrorDetails } from '../../core/errors.js';
-import { usesZones, type Layout, type MemberChange } from '../../core/members/rebalance-plan.js';
+import { usesZones, type Layout, type ConfigChange } from '../../core/members/rebalance-plan.js';
 import { hasMajoritiesWithout } from '../../core/members/data-loss-estimate.js';
-import { withoutLost, withMembers, type MembershipConfig } from '../../core/members/membership-config.js';
+import {
+  withoutLost,
+  withMembers,
+  withTransactions,
+  type MembershipConfig,
+} from '../../core/members/membership-config.js';
 import type { RefusedChange } from '../../ports/admin.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { MemberLifecycle } from './member-lifecycle.js';
 import type { MembershipRegister } from './membership-register.js';
+import { supportsFeature, WIRE_VERSION_MAX, type WireFeature } from '../../core/wire-version.js';
 
 interface MemberChangesDeps {
   /** The cluster's initial layout. */
@@ -17,6 +23,7 @@ interface MemberChangesDeps {
   readonly members: Pick<MemberLifecycle, 'votes' | 'memberStatus' | 'config' | 'voterId' | 'adopt'>;
   readonly register: MembershipRegister;
   readonly context: CoordinatorContext;
+  readonly wireVersion?: number | undefined;
 }
 
 /** Upper bound of the random amount by which accepting data loss raises the membership epoch. */
@@ -39,13 +46,14 @@ export class MemberChanges {
    * Requests a membership change. `done` receives the reason if the change is rejected, or undefined once it is
    * committed.
    */
-  ask(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
+  ask(change: ConfigChange, done: (refused: RefusedChange | undefined) => void): void {
     const { members, register, context } = this.#deps;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.memberStatus.reason });
-    const older = change.kind === 'zones' ? this.#nodesWithoutZoneSupport() : [];
+    const feature = this.#featureAddedBy(change);
+    const older = feature === undefined ? [] : this.#nodesWithout(feature);
     if (older.length > 0) {
-      const reason = `zones need this release on every node: start or upgrade ${older.join(', ')}`;
+      const reason = `${feature} need this release on every node: start or upgrade ${older.join(', ')}`;
       return done({ code: 'INVALID_ARGUMENT', reason });
     }
     let refused: RefusedChange | undefined;
@@ -56,6 +64,7 @@ export class MemberChanges {
     const reachableBefore = this.layout.nodes.filter(isReachable);
     const answers = (node: string): boolean => reachableBefore.includes(node) || isReachable(node);
     const step = (config: MembershipConfig): MembershipConfig | undefined => {
+      if (change.kind === 'enable-transactions') return withTransactions(config);
       const next = withMembers(config, this.layout, change, answers);
       if (typeof next !== 'string') return next;
       refused = { code: 'INVALID_ARGUMENT', reason: next };
@@ -74,12 +83,18 @@ export class MemberChanges {
     });
   }
 
-  #nodesWithoutZoneSupport(): string[] {
-    const { self, links } = this.#deps.context;
-    if (usesZones(this.layout)) return [];
+  #featureAddedBy({ kind }: ConfigChange): WireFeature | undefined {
+    if (kind === 'zones' && !usesZones(this.layout)) return 'zones';
+    return kind === 'enable-transactions' && !this.#deps.members.config.transactions ? 'transactions' : undefined;
+  }
+
+  #nodesWithout(feature: WireFeature): string[] {
+    const { context, wireVersion = WIRE_VERSION_MAX } = this.#deps;
+    const { self, links } = context;
+    if (!supportsFeature(feature, wireVersion)) return [self.node];
     const peers = Object.keys(this.layout.addresses).filter((node) => node !== self.node);
     // A node that is down may return with another release.
-    return peers.filter((node) => !links.isUp(node) || !links.supports(node, 'zones'));
+    return peers.filter((node) => !links.isUp(node) || !links.supports(node, feature));
   }
 
   /**

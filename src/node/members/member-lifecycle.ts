@@ -19,7 +19,13 @@ import type { RepairReply, RepairRequest } from '../../core/repair/repair-messag
 import { isVoterOrLeaving, type Arc } from '../../core/ring.js';
 import type { Timer } from '../../ports/clock.js';
 import { requestFromPeer } from '../repair/peer-request.js';
-import { dataLossEntry, walIdEntry, membersEntry, type PersistentMetadata } from '../replica/persistent-metadata.js';
+import {
+  dataLossEntry,
+  newClusterEntry,
+  walIdEntry,
+  membersEntry,
+  type PersistentMetadata,
+} from '../replica/persistent-metadata.js';
 import { LocalMembership, type LocalMembershipDeps } from './local-membership.js';
 import type { Learner } from './learner.js';
 import type { MembershipRegister } from './membership-register.js';
@@ -59,6 +65,7 @@ export class MemberLifecycle {
   readonly #learnt = new Set<string>();
   readonly #membership: LocalMembership;
   #log: string;
+  #isNewCluster: boolean;
   #phase: MemberPhase = 'asking';
   #lossEvidence = '';
   #isBusy = false;
@@ -75,6 +82,7 @@ export class MemberLifecycle {
     this.#membership = new LocalMembership(deps, memory.membershipConfig);
     this.#reports = new PeerWalReports(deps);
     this.#log = memory.log ?? context.random.hex64();
+    this.#isNewCluster = memory.isNewCluster;
   }
 
   /** Starts the state machine. Calls `begin` once the node may open its peer links. */
@@ -82,7 +90,10 @@ export class MemberLifecycle {
     const { context, memory } = this.#deps;
     this.#reports.begin();
     // Persist a new WAL ID before any peer sees it, so that it survives a crash.
-    if (memory.log === undefined) context.replica.writeMetadata(walIdEntry(this.#log));
+    if (memory.log === undefined) {
+      context.replica.writeMetadata(newClusterEntry(this.#isNewCluster));
+      context.replica.writeMetadata(walIdEntry(this.#log));
+    }
     context.replica.whenWritten(() => {
       if (this.#stopped) return;
       begin();
@@ -110,6 +121,20 @@ export class MemberLifecycle {
       peers,
       remainingMs,
     });
+  }
+
+  /** Whether no node of the cluster is known to have run a release without transactions (rule T13). */
+  get isNewCluster(): boolean {
+    return this.#isNewCluster;
+  }
+
+  /** Records that the cluster is not new, and has the other peers told. */
+  #markUpgraded(): void {
+    if (!this.#isNewCluster) return;
+    this.#isNewCluster = false;
+    if (!this.#needsWalCheck(this.config)) this.#deps.context.replica.writeMetadata(newClusterEntry(false));
+    this.#reports.statusChanged();
+    if (this.votes) this.#poll();
   }
 
   get learnt(): number {
@@ -145,7 +170,8 @@ export class MemberLifecycle {
   }
 
   /** Handles a peer's voting status and membership configuration. Replies after adopting the configuration. */
-  onPeerStatus(from: string, { config, votes }: Asked<'membership'>, done: Answer): void {
+  onPeerStatus(from: string, { config, votes, isNewCluster }: Asked<'membership'>, done: Answer): void {
+    if (!isNewCluster) this.#markUpgraded();
     this.adopt(config, () => {
       const { links } = this.#deps.context;
       // A voter stays a voter until it restarts, so ignore `votes: false`: from a known voter it can only be a delayed
@@ -156,6 +182,7 @@ export class MemberLifecycle {
         config: this.config,
         votes: this.votes,
         lossEvidence: links.lossEvidence(from) ?? '',
+        ...(this.#isNewCluster && { isNewCluster: true }),
       });
     });
   }
@@ -206,8 +233,11 @@ export class MemberLifecycle {
 
   #exchangeStatus(peer: string): void {
     const [{ context }, { config, votes }] = [this.#deps, this];
-    requestFromPeer(context, peer, { kind: 'membership', config, votes }, 'membership', (reply) => {
+    const isNew = this.#isNewCluster && context.links.supports(peer, 'transactions');
+    const request = { kind: 'membership', config, votes, ...(isNew && { isNewCluster: isNew }) } as const;
+    requestFromPeer(context, peer, request, 'membership', (reply) => {
       if (reply === undefined || this.#stopped) return;
+      if (!reply.isNewCluster) this.#markUpgraded();
       this.adopt(reply.config, () => {
         // Ignore a reply from an older epoch. The next poll queries the peer again.
         if (reply.config.epoch !== this.config.epoch) return;
@@ -294,6 +324,7 @@ export class MemberLifecycle {
     this.#isBusy = true;
     context.replica.writeMetadata(membersEntry({ nodes: ring.nodes, replicas: ring.replicas }));
     context.replica.writeMetadata(dataLossEntry(undefined));
+    if (!this.#isNewCluster) context.replica.writeMetadata(newClusterEntry(false));
     this.#membership.write();
     context.replica.whenWritten(() => {
       this.#isBusy = false;

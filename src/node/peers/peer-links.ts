@@ -47,6 +47,8 @@ interface PeerLinksOptions {
 
 /** A link that is open but silent for this long is dropped and dialled again. */
 const RESET_AFTER_MS = 5 * SUSPECT_AFTER_MS;
+/** If the heartbeat timer is later than this, the rest of the delay counts as a pause of this process. */
+const TIMER_DELAY_MAX_MS = 50;
 
 export class PeerLinks implements LinkReceiver {
   readonly #options: PeerLinksOptions;
@@ -339,6 +341,7 @@ export class PeerLinks implements LinkReceiver {
     const areAllPeersReachable = [...this.#peers.values()].every(({ id }) => this.reachable(id));
     const periodMs = heartbeatPeriodMs({ peers: this.#peers.size, areAllPeersReachable, isQuiet: this.#isQuiet });
     this.#isQuiet = true;
+    this.#awake.limitStep(periodMs + TIMER_DELAY_MAX_MS);
     this.#timer = clock.setTimer(periodMs, () => this.#sendHeartbeats());
   }
 

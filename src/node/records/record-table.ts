@@ -38,7 +38,7 @@ export class RecordTable {
   ) {
     this.#packed = new PackedRecords(bytesMax * PACKED_SHARE, codec, seed | 0, (offset) => {
       if (!this.#isEvictable(this.#packed.commitAt(offset)))
-        this.#keep(this.#packed.keyAt(offset), this.#entryAt(offset, 'whole'));
+        this.#keep(this.#packed.keyAt(offset), this.#entryAt(offset, 'full'));
     });
   }
 
@@ -46,7 +46,7 @@ export class RecordTable {
     return this.#objectBytes + this.#packed.bytes;
   }
 
-  get(key: string, reading: RecordReadMode = 'whole'): CachedRecord | undefined {
+  get(key: string, reading: RecordReadMode = 'full'): CachedRecord | undefined {
     const offset = this.#packed.offsetOf(key);
     if (offset >= 0) return this.#entryAt(offset, reading);
     const entry = this.#take(key);

@@ -128,6 +128,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     this.#collector.changed(step);
     this.#sweeper.changed(step);
     if (before.accepted === after.accepted) return;
+    context.intents.changed(step);
     if (this.#watermarks.accepted(after.accepted.time, from === context.self.node ? null : from))
       context.replica.writeMetadata(watermarksEntry(this.#watermarks));
   }

@@ -85,8 +85,9 @@ function readFullRecord(
   level: Level,
   done: (fullRead: FullRead | FulcrumError) => void,
 ): void {
-  execute({ kind: 'get', key, level, allowStale: false, timeoutMs: TIMEOUT_MS, whole: true }, (reply) => {
-    if (reply.kind === 'value' && reply.receipt.replicas.length >= majority(replicas)) {
+  execute({ kind: 'get', key, level, allowStale: false, timeoutMs: TIMEOUT_MS, fullState: true }, (reply) => {
+    // A degraded read does not wait for a pending write, which may already be committed (rule T8).
+    if (reply.kind === 'value' && !reply.receipt.degraded && reply.receipt.replicas.length >= majority(replicas)) {
       const { accepted, state, value } = reply;
       const answered = reply.receipt.replicas;
       if (value === null) return done({ record: null, answered });
@@ -99,7 +100,8 @@ function readFullRecord(
 }
 
 /** Omits the fields in which replicas may differ, so that an unchanged key has the same bytes in every backup. */
-function backupRecord(accepted: Ballot, state: State): ReplicaRecord {
+function backupRecord(accepted: Ballot, stored: State): ReplicaRecord {
+  const state = stored.intent === null ? stored : stored.with({ intent: null });
   return { promised: accepted, accepted, state, maxOpTime: state.opTimeMax };
 }
 

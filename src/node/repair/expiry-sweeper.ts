@@ -1,6 +1,7 @@
 /**
  * Replaces expired values with tombstones, even if no client reads them (docs/protocol.md rule 15). The key's first
  * reachable replica issues a conditional delete of the expired version, which uses consensus under every policy.
+ * Any replica also recovers the old intents that it holds (docs/protocol.md rule T9).
  */
 import { SWEEP_BATCH, SWEEP_BUSY_PAUSE_MS, SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { makeOperation } from '../../core/register/operation.js';
@@ -38,7 +39,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   }
 
   changed({ after: { state } }: RecordStep): void {
-    if (state !== null && state.expiresAt > 0) this.#passes.added(state.expiresAt);
+    if (state !== null && state.sweepAt > 0) this.#passes.added(state.sweepAt);
   }
 
   #run(): void {
@@ -75,8 +76,11 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
       }
       // A later pass removes the entry, or sweeps the value if no replica has done so.
       this.#passes.retry(expiry.expiresAt);
-      if (this.isStopped || !this.#isFirst(expiry.key)) done();
-      else this.#sweep(expiry.key, record.state!.version, done);
+      const { intent, version } = record.state!;
+      if (this.isStopped) done();
+      else if (intent !== null) this.deps.context.intents.recover(expiry.key, intent, done);
+      else if (this.#isFirst(expiry.key)) this.#sweep(expiry.key, version, done);
+      else done();
     });
   }
 
@@ -121,7 +125,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
 }
 
 function matchesExpiry({ state }: ReplicaRecord, { expiresAt }: Expiry): boolean {
-  return state?.hasValue === true && state.expiresAt === expiresAt;
+  return state?.sweepAt === expiresAt && (state.hasValue || state.intent !== null);
 }
 
 /**

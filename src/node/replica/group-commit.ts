@@ -3,11 +3,12 @@
  * that changes several times in a batch is written once.
  */
 import type { Clock } from '../../ports/clock.js';
-import { compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
+import { buildsOn, compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { MetadataChange, Store, StoreBatch, StoreChange, StoreFrame, SummaryChange } from '../../ports/store.js';
 import type { RecordTable } from '../records/record-table.js';
 import type { CreatedKeys } from './created-keys.js';
+import { NO_VERSION, sameVersion } from '../../core/register/version.js';
 
 interface GroupCommitOptions {
   readonly store: Store;
@@ -37,7 +38,20 @@ export interface NewRecord extends StoreChange {
 }
 
 export function newRecord(key: string, before: ReplicaRecord, record: ReplicaRecord): NewRecord {
-  return { key, record, overwrites: before.state?.hasValue === true && record.state?.hasValue === true };
+  const overwrites = before.state?.hasValue === true && record.state?.hasValue === true;
+  return { key, record, overwrites, keepsValue: keepsValue(before, record) };
+}
+
+/** Apart from a lock or release, a new proposal of the same version counts as a change, because it may commit it. */
+function keepsValue(before: ReplicaRecord, { state, accepted }: ReplicaRecord): boolean {
+  if (state === null) return before.state === null;
+  if (before.state === null) return sameVersion(state.version, NO_VERSION);
+  if (!sameVersion(before.state.version, state.version) || before.state.hasValue !== state.hasValue) return false;
+  return before.state.intent !== null || state.intent !== null || buildsOn(accepted, before.accepted);
+}
+
+function combine(first: NewRecord, { key, record, overwrites, keepsValue: keeps = false }: NewRecord): NewRecord {
+  return { key, record, overwrites: first.overwrites && overwrites, keepsValue: first.keepsValue === true && keeps };
 }
 
 export class GroupCommit {
@@ -61,9 +75,8 @@ export class GroupCommit {
 
   /** Updates the cache and queues the record for writing. Returns the number of the commit that will contain it. */
   add(change: NewRecord): number {
-    const { key, record } = change;
-    const isListedAnew = this.#entries.get(key)?.overwrites === false;
-    this.#entries.set(key, isListedAnew ? { key, record, overwrites: false } : change);
+    const queued = this.#entries.get(change.key);
+    this.#entries.set(change.key, queued === undefined ? change : combine(queued, change));
     this.#install(change);
     return this.#number;
   }
@@ -123,7 +136,8 @@ export class GroupCommit {
   #written: (() => void)[] = [];
 
   #install({ key, record, overwrites }: NewRecord): void {
-    if (!overwrites && record.state?.hasValue === true) this.options.created.add(key);
+    if (!overwrites && (record.state?.hasValue === true || record.state?.hasPendingWrite === true))
+      this.options.created.add(key);
     this.options.cache.set(key, record, this.#number);
     this.#arm();
   }

@@ -21,6 +21,7 @@ import type { CachedRecord } from '../records/record-table.js';
 import { newRecord, type GroupCommit, type NewRecord } from './group-commit.js';
 import type { RecordLoader } from './record-loader.js';
 import type { RecordStep } from './record-watcher.js';
+import { writesValue } from '../../core/register/mutation.js';
 
 interface OwnerPathDeps {
   readonly self: ProcessId;
@@ -53,7 +54,7 @@ export class OwnerPath {
     const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context);
     if (ownerWriteApplied === undefined) return undefined;
     const { record, outcome } = ownerWriteApplied;
-    const needsRecentBallot = terms.ordersByTime === true && outcome.kind === 'applied';
+    const needsRecentBallot = terms.ordersByTime === true && writesValue(outcome);
     if (needsRecentBallot && !isRecentBallot(parent, terms.operation, context.now)) return undefined;
     return {
       record,
@@ -144,7 +145,7 @@ export class OwnerPath {
    * borrowed instead of copied, because the new record keeps no reference to them.
    */
   #parentOf(key: string, { mutation }: Operation): CachedRecord | undefined {
-    return this.deps.registers.cached(key, readsState(mutation) ? 'whole' : 'lent');
+    return this.deps.registers.cached(key, readsState(mutation) ? 'full' : 'lent');
   }
 
   /**

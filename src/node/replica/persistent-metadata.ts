@@ -27,13 +27,16 @@ export interface PersistentMetadata {
   readonly lossEvidence?: string | undefined;
   /** The cluster's nodes and replication factor when this node last became a voter. Undefined if it never did. */
   readonly members?: Membership | undefined;
+  /** Whether this disk was created by a release with transactions, and has met only such disks (rule T13). */
+  readonly isNewCluster: boolean;
 }
 
 /**
- * A configuration with zones is wrapped, so that older releases refuse to start on it. They would otherwise ignore the
- * placement table and delete the keys that their hash ring assigns to other nodes.
+ * A configuration with zones or transactions is wrapped, so that releases without them refuse to start on it. They would
+ * otherwise delete the keys that their hash ring assigns to other nodes, or take a locked key for a damaged record.
  */
-type StoredConfig = MembershipConfig | { readonly zoned: MembershipConfig };
+type StoredConfig = MembershipConfig | WrappedConfig;
+type WrappedConfig = Partial<Record<'zoned' | 'transactional', MembershipConfig>>;
 
 /** Limit for loading metadata entries. It must exceed the number of entries that a node stores. */
 export const METADATA_ENTRIES_MAX = 100;
@@ -46,6 +49,7 @@ const HEARD = 'heard';
 const MEMBERSHIP_CONFIG = 'seats';
 const LOSS_EVIDENCE = 'doubt';
 const MEMBERS = 'members';
+const NEW_CLUSTER = 'new';
 
 /** Decodes the entries of the `meta` space. `policy` is the default if none is stored. Throws on a corrupt entry. */
 export function decodeMetadata(metadata: readonly MetadataEntry[], policy: Policy): PersistentMetadata {
@@ -76,6 +80,7 @@ export function decodeMetadata(metadata: readonly MetadataEntry[], policy: Polic
       (lossEvidence) => typeof lossEvidence === 'string',
     ),
     members: found<Membership | undefined>(MEMBERS, undefined, (members) => Array.isArray(members?.nodes)),
+    isNewCluster: decodeEntry(metadata, NEW_CLUSTER) === true || decodeEntry(metadata, LOG) === undefined,
   };
 }
 
@@ -110,12 +115,19 @@ export function peerPositionsEntry(logs: {
 }
 
 export function membershipConfigEntry(membershipConfig: MembershipConfig): MetadataChange {
-  const stored: StoredConfig = usesZones(membershipConfig.layout) ? { zoned: membershipConfig } : membershipConfig;
+  let stored: StoredConfig = membershipConfig;
+  if (membershipConfig.transactions) stored = { transactional: membershipConfig };
+  else if (usesZones(membershipConfig.layout)) stored = { zoned: membershipConfig };
   return { space: 'meta', name: MEMBERSHIP_CONFIG, bytes: encoded(stored) };
 }
 
 function configIn(stored: StoredConfig): MembershipConfig {
-  return (stored as { readonly zoned?: MembershipConfig }).zoned ?? (stored as MembershipConfig);
+  const { transactional, zoned } = stored as WrappedConfig;
+  return transactional ?? zoned ?? (stored as MembershipConfig);
+}
+
+export function newClusterEntry(isNewCluster: boolean): MetadataChange {
+  return { space: 'meta', name: NEW_CLUSTER, bytes: isNewCluster ? encoded(true) : null };
 }
 
 export function membersEntry(members: Membership): MetadataChange {
@@ -139,7 +151,7 @@ function decodeEntry(metadata: readonly MetadataEntry[], name: string): unknown 
 const allocateBytes = slabAllocator(1_024);
 const toUtf8 = new TextEncoder();
 
-function encoded(value: object | string): Uint8Array {
+function encoded(value: object | string | true): Uint8Array {
   const text = JSON.stringify(value);
   const bytes = allocateBytes(utf8Length(text));
   toUtf8.encodeInto(text, bytes);

@@ -284,14 +284,14 @@ export class Replica {
   }
 
   /** Returns the record if it is cached and durable, decoding only the parts that this read needs. */
-  cachedDurable({ key, after, whole }: GetRequest): ReplicaRecord | undefined {
-    const entry = this.#registers.cached(key, after === undefined && whole !== true ? 'windowless' : 'whole');
+  cachedDurable({ key, after, fullState }: GetRequest): ReplicaRecord | undefined {
+    const entry = this.#registers.cached(key, after === undefined && fullState !== true ? 'windowless' : 'full');
     return entry?.commit === 0 ? entry.record : undefined;
   }
 
   /** Returns the key's newest record, which may not be durable yet, if it is cached. */
   cachedNewest(key: string): ReplicaRecord | undefined {
-    return this.#registers.cached(key, 'whole')?.record;
+    return this.#registers.cached(key, 'full')?.record;
   }
 
   #apply(message: PeerMessage, entry: CachedRecord, from: string): PeerReply {

@@ -50,8 +50,13 @@ export class ClientAdmission {
     const cost = this.#costOf(request);
     const { burst } = this.#others;
     if (cost > burst) return refusals.aboveClientLimit(cost, burst);
-    const taken = this.#bucketOf(client, nowMs).tryTake(cost, nowMs);
-    return taken.granted ? undefined : refusals.throttled(this.#limit.ratePerSecond, taken.retryAfterMs);
+    const bucket = this.#bucketOf(client, nowMs);
+    const taken = bucket.tryTake(cost, nowMs);
+    if (!taken.granted) return refusals.throttled(this.#limit.ratePerSecond, taken.retryAfterMs);
+    // The further keys may put the bucket into debt, so that a transaction with more keys than the burst can run.
+    if (request.kind === 'mutate' && request.operation.mutation.kind === 'transaction')
+      bucket.charge(Math.max(0, request.operation.mutation.items.length - 1));
+    return undefined;
   }
 
   /**

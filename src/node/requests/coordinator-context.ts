@@ -20,6 +20,8 @@ import type { PendingRequest } from './pending-request.js';
 import type { PrepareQuorums } from './prepare-quorums.js';
 import type { SampledWrite, WriteToTime } from './sampled-write.js';
 import type { UncommittedWrites } from './uncommitted-writes.js';
+import type { Intent } from '../../core/register/intent.js';
+import type { RecordStep } from '../replica/record-watcher.js';
 
 export interface CoordinatorContext {
   readonly self: ProcessId;
@@ -50,11 +52,30 @@ export interface CoordinatorContext {
     take(pending: PendingRequest<MutateRequest>): boolean;
   };
   readonly uncommitted: UncommittedWrites;
+  /** The requests that wait for a transaction's lock. */
+  readonly intents: {
+    /** Makes a request wait for the intent that it found in the state with ballot `seenAt`. */
+    add(key: string, intent: Intent, seenAt: Ballot, waiter: IntentWaiter): void;
+    /** Called when the local replica accepts a new state. */
+    changed(step: RecordStep): void;
+    /** Lets the waiters of a key that has just been released go ahead of a new request. */
+    resumeIfReleased(key: string): void;
+    recover(key: string, intent: Intent, done: () => void): void;
+  };
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
   timed: (write: WriteToTime) => SampledWrite | undefined;
   /** Returns the timeout for one attempt, which grows with this node's in-flight load. */
   readonly attemptTimeoutMs: () => number;
   readonly counters: { ownerRounds: number; slowRounds: number };
+}
+
+export interface IntentWaiter {
+  readonly startedMs: number;
+  readonly deadlineMs: number;
+  readonly isWrite: boolean;
+  /** Runs the request again. `mayBeStale` means that the local record still has the intent after a recovery. */
+  resume(mayBeStale: boolean): void;
+  timeOut(): void;
 }
 
 /** How often in-flight calls check their deadlines. */

@@ -2,7 +2,6 @@
 import { isReserved } from '../../core/idempotency-record.js';
 import { countBits, majority, perLevel, replicasIn, requiredReplicas, type Level } from '../../core/level.js';
 import { isConsensus, servesWithoutMajority, type Policy, type PolicyState } from '../../core/policy.js';
-import type { ReplicaRecord as Held } from '../../core/register/register.js';
 import type { GetRequest, MutateRequest } from '../../core/request.js';
 import { LwwCall, type HintSender } from './lww-call.js';
 import { LwwBatch } from './lww-batch.js';
@@ -12,8 +11,8 @@ import { ReadCall } from './read-call.js';
 import { ReadBatch } from './read-batch.js';
 import * as refusals from '../../core/refusals.js';
 import { RequestBatcher } from './request-batch.js';
-import { serverMicros, unreachableOf, type CoordinatorContext } from './coordinator-context.js';
-import { valueReply } from '../../core/value-reply.js';
+import { unreachableOf, type CoordinatorContext } from './coordinator-context.js';
+import { readLocally } from './local-read.js';
 
 export class Coordinator {
   readonly #context: CoordinatorContext;
@@ -40,9 +39,9 @@ export class Coordinator {
     const reachable = this.#countReachable(pending);
     const required = requiredReplicas(level, replicas.length);
     if (reachable < majority(replicas.length) && !servesWithoutMajority(this.#policy)) {
-      if (request.allowStale) this.#readLocally(pending);
+      if (request.allowStale) readLocally(this.#context, pending);
       else this.#refuse(pending, majority(replicas.length), reachable);
-    } else if (level === 'ONE') this.#readLocally(pending);
+    } else if (level === 'ONE') readLocally(this.#context, pending);
     else if (reachable >= required) this.#read(pending, required, this.#isConsistent(pending), false);
     else if (!servesWithoutMajority(this.#policy)) this.#refuse(pending, required, reachable);
     else {
@@ -57,6 +56,7 @@ export class Coordinator {
     const required = requiredReplicas(level, replicas.length);
     const hasMajority = reachable >= majority(replicas.length);
     const { form } = request.operation;
+    this.#context.intents.resumeIfReleased(pending.key);
     const degraded = reachable < required;
     if (!hasMajority && (form === 'consensus' || !servesWithoutMajority(this.#policy))) {
       this.#refuse(pending, Math.max(required, majority(replicas.length)), reachable);
@@ -94,28 +94,6 @@ export class Coordinator {
     const isUsual = !degraded && consistent === isConsensus(this.#policy, pending.level);
     if (isUsual && this.#reads[pending.level].take(pending)) return;
     new ReadCall(this.#context, pending, { required, consistent, degraded }).start();
-  }
-
-  /** Serves a read from the local durable record, with the `eventual` guarantee. */
-  #readLocally(pending: PendingRequest<GetRequest>): void {
-    this.#context.replica.durable(pending.key, (record) => {
-      this.#replyLocally(pending, record);
-    });
-  }
-
-  #replyLocally(pending: PendingRequest<GetRequest>, { state, accepted }: Held): void {
-    const { clock, links, self, shapes } = this.#context;
-    const { replicas, level, startedMs, request } = pending;
-    const expired = state !== null && state.expiresAt > 0 && state.isExpired(links.now());
-    const receipt = pending.receipt(shapes, {
-      guarantee: 'eventual',
-      answered: 2 ** replicas.indexOf(self.node),
-      durableCopies: 1,
-      rounds: 0,
-      degraded: level !== 'ONE',
-    });
-    clock.refresh?.();
-    pending.answer(valueReply(request, { accepted, state, expired }, receipt, serverMicros(clock, startedMs)));
   }
 
   #refuse(pending: PendingRequest, required: number, received: number): void {

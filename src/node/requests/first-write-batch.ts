@@ -15,6 +15,7 @@ import { receiptOf, shortfallOf, writeResult } from './consensus-reply.js';
 import { MutationCall } from './mutation-call.js';
 import type { PendingRequest } from './pending-request.js';
 import { bitOf, RequestBatch, type Row } from './request-batch.js';
+import { readsState } from '../../core/register/operation.js';
 
 interface FirstRow extends Row<MutateRequest> {
   readonly message: AcceptMessage;
@@ -47,7 +48,7 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
     const message = { kind: 'accept', key, ballot, state, skewEvidence: undefined, base: undefined } as const;
     if (outcome.kind !== 'applied' || !replica.promiseFirst(message)) return false;
     const required = majority(replicas.length);
-    const decided = operation.mutation.expect !== null || name !== null;
+    const decided = readsState(operation.mutation) || name !== null;
     this.timed ??= timed({ replicas, required, startedMs });
     this.add({
       pending,

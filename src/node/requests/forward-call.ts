@@ -1,4 +1,4 @@
-/** Forwards a request for a key that this node does not replicate to the key's first reachable replica. */
+/** Forwards a request to its key's first reachable replica. */
 import { withoutReservation } from '../../core/reservation.js';
 import { withoutNestedClaim } from '../../core/nested-failure.js';
 import type { Reply } from '../../core/request.js';
@@ -7,10 +7,12 @@ import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 import { canForwardTo } from './increment-support.js';
+import { isTentative, isTransactional } from '../../core/register/operation.js';
 
 export class ForwardCall implements ReplySink, Ticking {
   readonly #context: CoordinatorContext;
   readonly #pending: PendingRequest;
+  #target = '';
 
   constructor(context: CoordinatorContext, pending: PendingRequest) {
     this.#context = context;
@@ -22,6 +24,7 @@ export class ForwardCall implements ReplySink, Ticking {
     const { replicas, level, request } = this.#pending;
     const target = replicas.find((id) => links.reachable(id) && canForwardTo(this.#context, id, request));
     if (target !== undefined) {
+      this.#target = target;
       calls.begins(this);
       links.forward(target, links.supports(target, 'reservations') ? request : withoutReservation(request), this, 0);
     } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(refusals.incrementUnsupported());
@@ -34,8 +37,15 @@ export class ForwardCall implements ReplySink, Ticking {
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#pending.deadlineMs) return;
+    if (nowMs < this.#pending.deadlineMs && !this.#isAbandoned) return;
     this.#fail('the request was forwarded to a replica that did not answer');
+  }
+
+  /** A transaction holds locks while it waits, so it gives up on a replica as soon as the failure detector does. */
+  get #isAbandoned(): boolean {
+    const { request } = this.#pending;
+    if (request.kind !== 'mutate' || this.#context.links.reachable(this.#target)) return false;
+    return isTransactional(request.operation.mutation) || isTentative(request.operation.mutation);
   }
 
   #fail(why: string): void {

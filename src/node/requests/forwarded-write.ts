@@ -27,6 +27,8 @@ const STALL_MIN_MS = 100;
 const IDEMPOTENT_ROUND_TRIPS = 6;
 /** The hop, and the owner's round. */
 const ROUND_TRIPS = 2;
+/** One more than a healthy target needs for a burst on an idle key. */
+const STALL_MIN_ROUND_TRIPS = 5;
 
 /** Refusals that are specific to the target, so that another coordinator may succeed. */
 const TARGET_FAULTS: readonly ErrorCode[] = ['UNAVAILABLE', 'CLOCK_SKEW', 'STALE_EPOCH'];
@@ -81,7 +83,8 @@ export class ForwardedWrite implements ReplySink, Ticking {
     const { request, startedMs } = this.pending;
     const waitMs = Math.max(STALL_MIN_MS, Math.min(this.context.attemptTimeoutMs(), STALL_SHARE * request.timeoutMs));
     const roundTrips = request.name === null ? ROUND_TRIPS : IDEMPOTENT_ROUND_TRIPS;
-    return startedMs + waitMs + roundTrips * distanceMs(this.context, this.target);
+    const roundTripMs = distanceMs(this.context, this.target);
+    return startedMs + Math.max(waitMs + roundTrips * roundTripMs, STALL_MIN_ROUND_TRIPS * roundTripMs);
   }
 
   #targetFailed(failure: ErrorReply): void {

@@ -2,15 +2,13 @@
 import {
   idempotencyRecordKey,
   idempotencyRecordPut,
-  parseIdempotencyRecord,
+  decodeIdempotencyRecord,
   type IdempotencyRecord,
 } from '../../core/idempotency-record.js';
 import { makeOperation, type Expectation } from '../../core/register/operation.js';
 import type { Reply } from '../../core/request.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from './coordinator-context.js';
-
-const decoder = new TextDecoder();
 
 export class IdempotencyRegister {
   /** How long the last write took. */
@@ -34,7 +32,7 @@ export class IdempotencyRegister {
     const timeoutMs = Math.max(0, this.deadlineMs - this.context.clock.monotonicMs());
     this.execute({ kind: 'get', key: this.#key, level: 'QUORUM', allowStale: false, timeoutMs }, (reply) => {
       if (reply.kind !== 'value' || reply.receipt.degraded) return fail(reply);
-      const record = reply.value === null ? null : parseIdempotencyRecord(decoder.decode(reply.value));
+      const record = reply.value === null ? null : decodeIdempotencyRecord(reply.value);
       this.#expect = record === null ? 'absent' : reply.version;
       this.#seen = record ?? undefined;
       use(record);

@@ -1,5 +1,5 @@
 /** Keeps increments and their results away from nodes and clients that must not get them (docs/protocol.md rule 26). */
-import { isIncrement, type Reply, type Request } from '../../core/request.js';
+import { isIncrement, isTransaction, type Reply, type Request } from '../../core/request.js';
 import type { CoordinatorContext } from './coordinator-context.js';
 import type { PendingRequest } from './pending-request.js';
 
@@ -13,7 +13,7 @@ export function canForwardTo({ links }: CoordinatorContext, peer: string, reques
  * needs no read permission, and may come from an older release.
  */
 export function visibleReply({ links }: CoordinatorContext, { request, source }: PendingRequest, reply: Reply): Reply {
-  if (!('counter' in reply) || isIncrement(request) || source.origin === 'self') return reply;
+  if (!('counter' in reply) || isIncrement(request) || isTransaction(request) || source.origin === 'self') return reply;
   if (source.origin === 'peer' && links.supports(source.connection, 'increments')) return reply;
   return { ...reply, counter: undefined };
 }

@@ -24,12 +24,22 @@ export class Admission {
     private readonly bytesMax = IN_FLIGHT_BYTES_MAX,
   ) {}
 
+  /** Uses this fraction of the default limits. */
+  static scaled(scale: number): Admission {
+    return new Admission(Math.floor(IN_FLIGHT_REQUESTS_MAX * scale), Math.floor(IN_FLIGHT_BYTES_MAX * scale));
+  }
+
   /** Admits a request and returns undefined, or returns the reason to reject it. Call {@link release} when it ends. */
   take(bytes: number, connection = ''): string | undefined {
     const problem = this.#problem(bytes, this.#accounts.get(connection) ?? NOTHING);
     if (problem !== undefined) return problem;
     this.#count(connection, 1, bytes);
     return undefined;
+  }
+
+  /** Admits a request beyond the limits. */
+  force(bytes: number, connection: string): void {
+    this.#count(connection, 1, bytes);
   }
 
   /** Whether a request would be admitted. Reserves nothing, so use it only for requests answered synchronously. */

@@ -13,6 +13,9 @@ import type { Epochs } from '../../ports/peers.js';
 import type { Done, RangePage, Store } from '../../ports/store.js';
 import type { Admission } from './load-shedding.js';
 import * as refusals from '../../core/refusals.js';
+import type { CoordinatorContext } from './coordinator-context.js';
+import type { Layout } from '../../core/members/rebalance-plan.js';
+import type { LocalCopy } from '../../ports/inspect.js';
 
 /** For load shedding, all requests that list conflicts count as one connection with this name. */
 const OPERATORS = 'operators';
@@ -56,8 +59,9 @@ export function listLocalKeys(
 }
 
 /**
- * How to list an expired value that has no tombstone yet: as deleted, under a ballot that no other replica lists. Every
- * SDK release then reads the key instead of skipping or counting it (docs/protocol.md rule 22c).
+ * How to list an expired value that has no tombstone yet, or a key with a pending write: as deleted, under a ballot
+ * that no other replica lists. Every SDK release then reads the key instead of skipping or counting it
+ * (docs/protocol.md rule 22c).
  */
 interface ExpiryListing {
   readonly now: Micros;
@@ -75,8 +79,9 @@ export function keyPageOf({ entries, through }: RangePage, expiry?: ExpiryListin
     bytes += key.length;
     const { accepted, state } = record;
     if (state === null) continue;
-    const expiredAs = expiry !== undefined && state.isExpired(expiry.now) ? expiry.ballotOf(key) : undefined;
-    if (state.hasValue && expiredAs === undefined) keys.push(key);
+    const needsRead = expiry !== undefined && (state.hasPendingWrite || state.isExpired(expiry.now));
+    const expiredAs = needsRead ? expiry.ballotOf(key) : undefined;
+    if ((state.hasValue || state.hasPendingWrite) && expiredAs === undefined) keys.push(key);
     else deleted.push({ key, accepted: expiredAs ?? accepted });
   }
   return { keys, deleted, through };
@@ -94,4 +99,16 @@ export function listLocalConflicts(
     admission.release(LISTED_BYTES_MAX, OPERATORS);
     done(...page);
   });
+}
+
+/** Reports this node's durable record of a key, and the key's replicas. */
+export function inspectLocalCopy(
+  { ring, replica }: CoordinatorContext,
+  { addresses }: Layout,
+  key: string,
+  done: (local: LocalCopy) => void,
+): void {
+  const { replicas, learners } = ring.arcOf(key);
+  const voters = replicas.filter((id) => ring.isMember(id));
+  replica.durable(key, (record) => done({ voters, learners, addresses, record }));
 }

@@ -1,7 +1,7 @@
 /** Coordinates the writes to one key that could not complete in a batch (docs/protocol.md rules 7, 10 and 13). */
 import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
-import type { Decided } from '../../core/register/mutation.js';
+import { blockingIntent, type Decided } from '../../core/register/mutation.js';
 import type { Proposer } from '../../core/register/proposer.js';
 import { withCounter, type MutateRequest, type Reply } from '../../core/request.js';
 import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
@@ -11,6 +11,10 @@ import type { QueuedCall } from './key-queue.js';
 import { catchUp, SlowPath } from './slow-path.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 import { includesOwnerWrite } from '../../core/register/owner-path.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import { isStep } from '../../core/register/operation.js';
+import type { Intent } from '../../core/register/intent.js';
+import { BLOCKED } from '../../core/transaction/transaction-replies.js';
 
 /** One of the write requests that are combined into a single consensus round. */
 interface Member {
@@ -24,6 +28,8 @@ interface Member {
   readonly mayHaveApplied: boolean;
   /** The outcome that the owner path computed, if the write failed to get a majority there. */
   readonly ownerOutcome?: Decided;
+  /** Whether an intent in the local record may be out of date, so that only a prepare round can tell. */
+  readonly mayBeStale?: boolean;
 }
 
 export class MutationCall implements QueuedCall, Ticking {
@@ -64,6 +70,7 @@ export class MutationCall implements QueuedCall, Ticking {
     replica.newest(this.#key, ({ state }) => {
       if (state === null && this.#tryFirstWrite()) return;
       this.#members = this.#members.filter((member) => !member.pending.isAnswered && !this.#tryBatch(member));
+      if (state !== null) this.#members = this.#members.filter((member) => !this.#tryWait(member));
       if (!this.hasEnded) return this.#propose();
       calls.ends(this);
       queue.leave(this.#key);
@@ -108,9 +115,40 @@ export class MutationCall implements QueuedCall, Ticking {
    * Tries to move the write into a single-round-trip batch, which may be possible once the record is cached and the key
    * is idle.
    */
-  #tryBatch({ pending, degraded, mayHaveApplied }: Member): boolean {
+  #tryBatch({ pending, degraded, mayHaveApplied, ownerOutcome }: Member): boolean {
+    // A lock leaves no window entry, so the batch that it failed in would take it again and again (rule 6d).
+    if (ownerOutcome !== undefined && isStep(pending.request.operation.mutation)) return false;
     const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'latency';
     return isNew && this.#context.ownerWrites.take(pending);
+  }
+
+  /** Makes the write wait if the local record is locked. A prepare round would interrupt the key's owner (rule T7). */
+  #tryWait(member: Member): boolean {
+    if (member.mayBeStale === true || member.mayHaveApplied) return false;
+    const record = this.#context.replica.cachedNewest(this.#key);
+    if (record?.state == null) return false;
+    const intent = blockingIntent(record.state, member.pending.request.operation, this.#context.links.now());
+    if (intent !== undefined) this.#wait(member, intent, record.accepted);
+    return intent !== undefined;
+  }
+
+  #wait(member: Member, intent: Intent, seenAt: Ballot): void {
+    const context = this.#context;
+    const { pending, mayHaveApplied } = member;
+    const { key, startedMs, deadlineMs, request } = pending;
+    const { mutation } = request.operation;
+    // The caller reacts with further writes to this key, which must not start inside this call.
+    if (mutation.kind === 'lock' && !mutation.waits) return context.clock.defer(() => pending.answer(BLOCKED));
+    context.intents.add(key, intent, seenAt, {
+      startedMs,
+      deadlineMs,
+      isWrite: true,
+      resume: (mayBeStale) => {
+        if (context.ring.isAt(key, pending.replicas)) new MutationCall(context, { ...member, mayBeStale }).start();
+        else pending.answer(refusals.stillLocked(mayHaveApplied));
+      },
+      timeOut: () => pending.answer(refusals.stillLocked(mayHaveApplied)),
+    });
   }
 
   /** Tries to hand a single new write, and with it the key's queue, to a batch of first writes. */
@@ -161,12 +199,15 @@ export class MutationCall implements QueuedCall, Ticking {
 
   /** Replies to all requests. `acknowledged` is the bitmask of replicas with the chosen state or a later one. */
   #answerAll(proposer: Proposer, acknowledged: number): void {
-    for (const [index, member] of this.#members.entries())
-      if (!member.pending.isAnswered) member.pending.answer(this.#answer(proposer, index, acknowledged));
+    for (const [index, { pending }] of this.#members.entries()) {
+      const reply = pending.isAnswered ? undefined : this.#answer(proposer, index, acknowledged);
+      if (reply !== undefined) pending.answer(reply);
+    }
     this.#members = [];
   }
 
-  #answer(proposer: Proposer, index: number, acknowledged: number): Reply {
+  /** Returns undefined if the write waits for a transaction. */
+  #answer(proposer: Proposer, index: number, acknowledged: number): Reply | undefined {
     const member = this.#members[index]!;
     const may = proposer.mayHaveApplied(index);
     if (proposer.failure !== undefined) return this.#failed(proposer, member, may);
@@ -177,7 +218,7 @@ export class MutationCall implements QueuedCall, Ticking {
       // If an earlier attempt may have reached a replica, the write may have been applied, so report an unknown outcome
       // instead of a failure (docs/protocol.md rules 6d and 7f).
       case 'mismatch':
-        return may
+        return may && !isStep(member.pending.request.operation.mutation)
           ? refusals.outcomeUnknown('an earlier attempt may have been applied')
           : refusals.conditionFailed(this.#found(proposer, member, outcome, acknowledged));
       case 'too-old':
@@ -186,6 +227,11 @@ export class MutationCall implements QueuedCall, Ticking {
           : refusals.tooOld(outcome.floor);
       case 'op-mismatch':
         return refusals.opMismatch();
+      case 'conflict':
+        return may ? refusals.outcomeUnknown('an earlier attempt may have been applied') : BLOCKED;
+      case 'blocked':
+        this.#wait({ ...member, mayHaveApplied: may }, outcome.intent, proposer.chosen.ballot);
+        return undefined;
     }
   }
 
@@ -230,8 +276,8 @@ export class MutationCall implements QueuedCall, Ticking {
 }
 
 /** Returns the outcome of an owner write if the chosen state derives from it (docs/protocol.md rule 6f). */
-function includedOutcome({ ownerOutcome }: Member, proposer: Proposer): Decided | undefined {
-  if (ownerOutcome?.kind !== 'applied') return undefined;
+function includedOutcome({ ownerOutcome, pending }: Member, proposer: Proposer): Decided | undefined {
+  if (ownerOutcome?.kind !== 'applied' || isStep(pending.request.operation.mutation)) return undefined;
   return includesOwnerWrite(proposer.chosen.state, ownerOutcome.version)
     ? { ...ownerOutcome, replayed: true }
     : undefined;

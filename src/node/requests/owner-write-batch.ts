@@ -12,7 +12,7 @@ import {
   type OwnerWriteMessage,
   type OwnerTerms,
 } from '../../core/register/owner-path.js';
-import { isLookUp, readsState } from '../../core/register/operation.js';
+import { isLookUp, isStep, readsState } from '../../core/register/operation.js';
 import { skewEvidenceOf } from '../../core/register/register.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import { isIncrement, withCounter, type MutateRequest, type Reply } from '../../core/request.js';
@@ -81,7 +81,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   /** Refuses a late write without a prepare round, which would interrupt the owner (docs/protocol.md rule 25c). */
   #refuseIfTooOld(pending: PendingRequest<MutateRequest>, terms: OwnerTerms): boolean {
     const { id, mutation } = terms.operation;
-    if (pending.source.origin === 'self' || isLookUp(mutation)) return false;
+    if (pending.source.origin === 'self' || isLookUp(mutation) || isStep(mutation)) return false;
     const record = this.context.replica.cachedNewest(pending.key);
     if (record?.state == null || ownerBallot(record, terms) === undefined) return false;
     const { window, windowFloor } = record.state;

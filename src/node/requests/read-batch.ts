@@ -36,12 +36,13 @@ export class ReadBatch extends RequestBatch<ReadRow> {
     super(context, false);
   }
 
-  /** Adds a read to the batch if its record is cached, durable, small and has no expiry. */
+  /** Adds a read to the batch if its record is cached, durable, small and has no expiry or pending write. */
   take(pending: PendingRequest<GetRequest>): boolean {
     const record = this.context.replica.cachedDurable(pending.request);
     if (record === undefined) return false;
     const { state } = record;
-    if (state !== null && (state.expiresAt > 0 || state.valueLength > LARGE_VALUE_BYTES)) return false;
+    if (state !== null && (state.expiresAt > 0 || state.hasPendingWrite || state.valueLength > LARGE_VALUE_BYTES))
+      return false;
     const { required } = this.plan;
     const weak = state?.weak === true;
     this.add({ pending, required, record, weak, decided: false, holding: 0, lost: 0, isAnswered: false });

@@ -13,6 +13,7 @@ import * as refusals from '../../core/refusals.js';
 import { SlowPath } from './slow-path.js';
 import {
   sendToReplicas,
+  reachesMajority,
   repairAccept,
   serverMicros,
   unreachableOf,
@@ -22,6 +23,9 @@ import {
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/value-reply.js';
 import { nearestFirst, quorumDistanceMs } from './replica-distance.js';
+import { sameIntent, type Intent } from '../../core/register/intent.js';
+import { slotKey } from '../../core/transaction/slot.js';
+import { readLocally } from './local-read.js';
 
 const READING = 1;
 const REPAIRING = 2;
@@ -36,10 +40,17 @@ export class ReadCall implements ReplySink, Ticking {
   /** An expired state that the first round chose, and that a second round replaces with a tombstone. */
   #chosenExpired: State | undefined;
   #isOtherEpoch = false;
+  #isWaiting = false;
   #spreadAtMs = Infinity;
   #prepareAtMs = Infinity;
 
-  constructor(context: CoordinatorContext, pending: PendingRequest<GetRequest>, plan: ReadPlan) {
+  /** @param awaited - the intent in this request's first result, if the request has waited for one */
+  constructor(
+    context: CoordinatorContext,
+    pending: PendingRequest<GetRequest>,
+    plan: ReadPlan,
+    private readonly awaited?: Intent,
+  ) {
     this.#context = context;
     this.#pending = pending;
     this.#plan = plan;
@@ -63,6 +74,7 @@ export class ReadCall implements ReplySink, Ticking {
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
     if (reply.kind === 'forwarded' || reply.kind === 'repaired' || this.#pending.isAnswered) return;
+    if (this.#isWaiting) return;
     if (reply.kind === 'refused' && reply.code === 'STALE_EPOCH') this.#isOtherEpoch = true;
     if ((token === REPAIRING) === this.#read.repairing) this.#perform(this.#read.onReply(from, reply));
   }
@@ -158,7 +170,7 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   #onSettled(proposer: Proposer | undefined): void {
-    if (this.#pending.isAnswered || proposer === undefined) return;
+    if (this.#pending.isAnswered || this.#isWaiting || proposer === undefined) return;
     if (proposer.failure !== undefined) {
       const shortfall = this.#shortfall();
       this.#end(
@@ -173,6 +185,7 @@ export class ReadCall implements ReplySink, Ticking {
     const { state, ballot: accepted } = proposer.chosen;
     const { acceptedMask: holding, acknowledgedMask: answered } = proposer;
     if (countBits(answered) < this.#plan.required) this.#end(refusals.unavailable(this.#shortfall()));
+    else if (this.#mustWait(state)) this.#wait(state.intent!, accepted);
     else if (this.#plan.consistent && this.#chosenExpired === undefined && this.#isExpired(state)) {
       // The round found another value than the read did, or the value expired during the round (rule 15).
       this.#chosenExpired = state;
@@ -186,9 +199,45 @@ export class ReadCall implements ReplySink, Ticking {
 
   #finish(): void {
     const { result } = this.#read;
+    if (this.#mustWait(result.state)) return this.#wait(result.state!.intent!, result.accepted);
     // A consistent read must commit the tombstone before it reports an expiry (docs/protocol.md rule 15).
     if (this.#plan.consistent && this.#isExpired(result.state)) this.#settle();
     else this.#answer(result, this.#read.rounds);
+  }
+
+  /**
+   * Whether the read must wait for a transaction (rules T7 and T8). An intent that replaced the awaited one was created
+   * after the read began, so the value beneath it was current during the read.
+   */
+  #mustWait(state: State | null): boolean {
+    if (state?.intent == null) return false;
+    const { consistent, degraded } = this.#plan;
+    if (consistent && this.#isExpired(state)) return true;
+    if (!state.hasPendingWrite || (degraded && !consistent)) return false;
+    return this.awaited === undefined || sameIntent(this.awaited, state.intent);
+  }
+
+  #wait(intent: Intent, seenAt: Ballot): void {
+    if (this.#isWaiting) return;
+    const context = this.#context;
+    const pending = this.#pending;
+    const { key, startedMs, deadlineMs } = pending;
+    this.#isWaiting = true;
+    this.#round?.stop();
+    context.calls.ends(this);
+    const mayBeStale = context.shapes.mayDegrade || pending.request.allowStale;
+    if (mayBeStale && !reachesMajority(context, context.ring.replicasOf(slotKey(intent.attempt.slot))))
+      return readLocally(context, pending);
+    context.intents.add(key, intent, seenAt, {
+      startedMs,
+      deadlineMs,
+      isWrite: false,
+      resume: () => {
+        if (!context.ring.isAt(key, pending.replicas)) pending.answer(refusals.stillLocked(false));
+        else new ReadCall(context, pending, this.#plan, this.awaited ?? intent).start(Infinity);
+      },
+      timeOut: () => pending.answer(refusals.stillLocked(false)),
+    });
   }
 
   #answer({ accepted, state, holding, answered }: ReadResult, rounds: number): void {

@@ -3,10 +3,19 @@ import { isWellFormed, type Micros } from '../../core/register/ballot.js';
 import { isReserved, idempotencyKeyProblem } from '../../core/idempotency-record.js';
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { isTtl } from '../../core/limits.js';
-import { KEEP_EXPIRY, type Form, type Mutation } from '../../core/register/operation.js';
-import type { GetRequest, MutateRequest, Reply } from '../../core/request.js';
+import {
+  isStep,
+  isTentative,
+  isTransactional,
+  KEEP_EXPIRY,
+  type Form,
+  type Mutation,
+} from '../../core/register/operation.js';
+import { isTransaction, type GetRequest, type MutateRequest, type Reply } from '../../core/request.js';
 import * as refusals from '../../core/refusals.js';
 import { incrementProblem } from '../../core/register/counter.js';
+import { slotNumber } from '../../core/transaction/slot.js';
+import { transactionProblem } from '../../core/transaction-limits.js';
 
 /** The sender of a request. Clients may not use reserved keys, and a peer's request is never forwarded again. */
 export type Origin = 'client' | 'peer' | 'self';
@@ -27,9 +36,21 @@ export const SELF: Source = { origin: 'self', connection: '' };
 
 /** Returns an error reply if the request is invalid, and otherwise undefined. */
 export function refusalOf(request: GetRequest | MutateRequest, origin: Origin, clock: NodeClock): Reply | undefined {
-  if (origin === 'client' && isReserved(request.key)) return refusals.reservedKey();
+  if (isTransaction(request)) {
+    if (slotNumber(request.key) === undefined) return refusals.invalid('a transaction must be addressed to a slot');
+  } else if (origin === 'client') {
+    if (isReserved(request.key)) return refusals.reservedKey();
+    if (request.kind === 'mutate' && (isStep(request.operation.mutation) || isTentative(request.operation.mutation)))
+      return refusals.invalid('only nodes may send the steps of a transaction');
+  }
   if (!(request.timeoutMs > 0)) return refusals.timeout('the request arrived with no time left and nothing was done');
   return request.kind === 'get' || origin === 'self' ? undefined : operationProblem(request, clock);
+}
+
+/** Whether a valid request releases a lock or accesses a slot. It is never shed, because other requests wait for it. */
+export function helpsToUnlock(request: GetRequest | MutateRequest): boolean {
+  if (request.kind === 'mutate' && request.operation.mutation.kind === 'release') return true;
+  return slotNumber(request.key) !== undefined && !isTransaction(request);
 }
 
 function operationProblem({ name, operation }: MutateRequest, { id: node, now }: NodeClock): Reply | undefined {
@@ -44,6 +65,7 @@ function operationProblem({ name, operation }: MutateRequest, { id: node, now }:
 function mutationProblem(mutation: Mutation, form: Form): string | undefined {
   if (mutation.expect !== null && form !== 'consensus') return 'a conditional write needs consensus';
   if (mutation.kind === 'delete') return undefined;
+  if (isTransactional(mutation)) return mutation.kind === 'transaction' ? transactionProblem(mutation) : undefined;
   if (mutation.kind === 'increment') {
     const problem = form === 'consensus' ? incrementProblem(mutation) : 'an increment needs consensus';
     if (problem !== undefined) return problem;

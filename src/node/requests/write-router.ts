@@ -1,6 +1,7 @@
 /**
  * Sends the consensus writes of a key to one replica, so that coordinators do not compete (docs/protocol.md rule 25).
  */
+import { ATTEMPT_TIMEOUT_MS } from '../../core/defaults.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
 import * as refusals from '../../core/refusals.js';
 import { hasPlaceholderId, hasUnassignedId } from '../../core/register/assigned-id.js';
@@ -9,15 +10,16 @@ import type { MutateRequest } from '../../core/request.js';
 import { unreachableOf, type CoordinatorContext } from './coordinator-context.js';
 import { ForwardedWrite, type ForwardingNode } from './forwarded-write.js';
 import type { PendingRequest } from './pending-request.js';
+import { distanceMs, quorumDistanceMs } from './replica-distance.js';
 
 /** How long a replica gets no forwarded writes after it has failed one. */
 const AVOID_MS = 2_000;
-/** From this round-trip time, the hop may cost an uncontended write more than it saves. */
-const FAR_MS = 20;
-/** From this round-trip time, a hop and two rounds use up a client's attempt timeout. */
-const TOO_SLOW_MS = 300;
-/** A key counts as contended for this long after another process has written it. */
-const CONTENDED_MICROS = 1_000_000;
+/** From this round-trip time, a write in a burst can outlast a client's attempt timeout. */
+const FAR_MS = 180;
+/** Twice what a write needs in a burst on an idle key: the hop, the first write's two rounds, and its own round. */
+const FAR_ROUND_TRIPS = 8;
+/** A nearer replica is never skipped, so that callers with very short timeouts do not make nodes compete. */
+const SLOW_MS = 300;
 
 type PendingWrite = PendingRequest<MutateRequest>;
 
@@ -29,6 +31,23 @@ export class WriteRouter implements ForwardingNode {
     private readonly context: CoordinatorContext,
     private readonly execute: (pending: PendingWrite) => void,
   ) {}
+
+  /**
+   * Extends the timeout of a client's write to distant replicas. The client still accepts a late reply, whereas its
+   * retry may find that the write has left the deduplication window.
+   */
+  allowForDistance(pending: PendingWrite): PendingWrite {
+    const { context } = this;
+    const { request, replicas } = pending;
+    if (!isClientConsensusWrite(pending) || replicas.every((id) => distanceMs(context, id) < FAR_MS)) return pending;
+    const first = replicas.find((id) => id === context.self.node || context.links.reachable(id));
+    if (first === undefined) return pending;
+    const quorumMs = quorumDistanceMs(context, replicas, quorumSize(pending));
+    const roundTripMs = Math.max(context.links.clocks.baseRoundTripMs(first), quorumMs);
+    if (roundTripMs < FAR_MS || !canAnswerInTime(roundTripMs, request)) return pending;
+    const timeoutMs = Math.max(request.timeoutMs, Math.ceil(FAR_ROUND_TRIPS * roundTripMs));
+    return pending.attempt({ ...request, timeoutMs }, (reply) => pending.answer(reply));
+  }
 
   /** Forwards a write to a key that this node replicates. Returns false if this node should coordinate it. */
   tryForward(pending: PendingWrite): boolean {
@@ -54,38 +73,21 @@ export class WriteRouter implements ForwardingNode {
 
   #targetOf(pending: PendingWrite): string | undefined {
     const { context } = this;
-    const { replicas, level, request, source, startedMs } = pending;
+    const { replicas } = pending;
     const { node } = context.self;
-    if (replicas[0] === node || source.origin !== 'client' || request.operation.form === 'latency') return undefined;
+    if (replicas[0] === node || !isClientConsensusWrite(pending)) return undefined;
     // Without a quorum, this node refuses or degrades the write itself.
     const reachable = replicas.length - countBits(unreachableOf(context, replicas));
-    if (reachable < Math.max(majority(replicas.length), requiredReplicas(level, replicas.length))) return undefined;
-    const target = replicas.find((id) => id === node || this.#isUsable(id, startedMs))!;
-    if (target === node || !context.links.supports(target, 'writeForwarding')) return undefined;
-    const isWorthwhile = request.name !== null || this.#isQuick(target) || this.#isContended(request, target);
-    return isWorthwhile ? target : undefined;
+    if (reachable < quorumSize(pending)) return undefined;
+    const target = replicas.find((id) => id === node || this.#isUsable(id, pending))!;
+    return target !== node && context.links.supports(target, 'writeForwarding') ? target : undefined;
   }
 
-  /** Whether the replica is near, and is not warming up after a restart. */
-  #isQuick(replica: string): boolean {
+  #isUsable(replica: string, { request, startedMs }: PendingWrite): boolean {
     const { links } = this.context;
-    return links.clocks.baseRoundTripMs(replica) < FAR_MS && !links.isCold(replica);
-  }
-
-  #isUsable(replica: string, nowMs: number): boolean {
-    const { links } = this.context;
-    if (links.clocks.baseRoundTripMs(replica) >= TOO_SLOW_MS) return false;
-    return links.reachable(replica) && links.canSend(replica) && nowMs >= (this.#avoidedUntilMs.get(replica) ?? 0);
-  }
-
-  /** Whether the key was recently written by another process or through `target`. */
-  #isContended({ key, operation }: MutateRequest, target: string): boolean {
-    const state = this.context.replica.cachedNewest(key)?.state;
-    if (state == null) return false;
-    const since = this.context.links.now() - CONTENDED_MICROS;
-    if (state.owner?.node === target) return state.window.latest > since;
-    const { incarnation } = operation.id;
-    return state.window.entries().some(({ opTime, opIncarnation }) => opTime > since && opIncarnation !== incarnation);
+    const roundTripMs = links.clocks.baseRoundTripMs(replica);
+    if (roundTripMs >= SLOW_MS && !canAnswerInTime(roundTripMs, request)) return false;
+    return links.reachable(replica) && links.canSend(replica) && startedMs >= (this.#avoidedUntilMs.get(replica) ?? 0);
   }
 
   /** A node of an older release may forward the same request twice. */
@@ -105,4 +107,17 @@ export class WriteRouter implements ForwardingNode {
     });
     this.execute(attempt);
   }
+}
+
+function isClientConsensusWrite({ source, request }: PendingWrite): boolean {
+  return source.origin === 'client' && request.operation.form !== 'latency';
+}
+
+function quorumSize({ level, replicas }: PendingWrite): number {
+  return Math.max(majority(replicas.length), requiredReplicas(level, replicas.length));
+}
+
+/** Whether a round can finish at this distance, and the request has time for a hop and one round. */
+function canAnswerInTime(roundTripMs: number, { timeoutMs }: MutateRequest): boolean {
+  return roundTripMs < ATTEMPT_TIMEOUT_MS && 2 * roundTripMs < timeoutMs;
 }

@@ -14,6 +14,7 @@ import {
 } from '../../core/request.js';
 import type { Access, Identity } from '../../ports/access.js';
 import type { Caller, Kv } from '../../ports/kv.js';
+import type { Transaction } from '../../core/register/transaction.js';
 
 type KeyRight = Exclude<Right, 'admin'>;
 
@@ -45,6 +46,10 @@ export class AuthorizedKv implements Kv {
     if (isRangeRequest(request)) {
       if (grants === undefined) this.#refuse(who, right, '', done);
       else this.#list(request, grants, done, caller);
+    } else if (request.kind === 'mutate' && request.operation.mutation.kind === 'transaction') {
+      const missing = this.#missingRight(grants, request.operation.mutation, request.name !== null);
+      if (missing === undefined) this.kv.execute(request, done, caller);
+      else this.#refuse(who, ...missing, done);
     } else if (grants !== undefined && isIncrement(request) && !this.#may(grants, 'read', request.key)) {
       // An increment returns the value, so it needs both rights.
       this.#refuse(who, 'read', request.key, done);
@@ -56,6 +61,22 @@ export class AuthorizedKv implements Kv {
     const grants = caller?.who?.grants;
     const mayRead = grants !== undefined && this.#may(grants, 'read', request.key);
     return mayRead ? this.kv.tryLocalRead?.(request, caller) : undefined;
+  }
+
+  /** Returns the first right that the transaction needs and the user lacks. The request's own key is only its slot. */
+  #missingRight(
+    grants: Grants | undefined,
+    { action, items }: Transaction,
+    hasOpId: boolean,
+  ): [KeyRight, string] | undefined {
+    if (grants === undefined) return ['read', ''];
+    for (const { key, write } of items) {
+      const right = write === null ? 'read' : 'write';
+      if (!this.#may(grants, right, key)) return [right, key];
+    }
+    // Both record an outcome, which can keep another user's write from being applied.
+    const needsWriter = hasOpId || action === 'resolve';
+    return needsWriter && grants.write.length + grants.admin.length === 0 ? ['write', items[0]?.key ?? ''] : undefined;
   }
 
   #may(grants: Grants, right: KeyRight, key: string): boolean {

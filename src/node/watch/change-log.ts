@@ -81,8 +81,8 @@ export class ChangeLog implements ChangeSource {
     for (const { follower } of [...this.#followed]) follower.end('the node is stopping');
   }
 
-  #add({ key, record }: StoreChange): void {
-    if (record === null || isNone(record.accepted)) return;
+  #add({ key, record, keepsValue }: StoreChange): void {
+    if (record === null || keepsValue === true || isNone(record.accepted)) return;
     this.#history.add(key, record.accepted, record.state?.hasValue !== true);
   }
 
@@ -134,10 +134,10 @@ export class ChangeLog implements ChangeSource {
 
   #sendToGroup(group: Group, page: ChangesAfter): void {
     group.isTold = true;
-    const whole = this.#pageOf(page);
+    const fullPage = this.#pageOf(page);
     for (const followed of [...group.followed]) {
       followed.position = page.position;
-      if (!followed.follower.take(whole)) this.#leave(followed);
+      if (!followed.follower.take(fullPage)) this.#leave(followed);
     }
   }
 

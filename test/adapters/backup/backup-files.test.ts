@@ -133,3 +133,23 @@ test('a repeated backup writes only new or damaged part files and deletes unrefe
   t.deepEqual((await read(filesIn(folder))).problems, []);
   t.is((await readdir(folder)).length, first.parts + 1, 'parts that no manifest names are gone');
 });
+
+test('overriding parts win in any file order, are verified, and alone raise the format', async (t) => {
+  const filesWith = (changes: readonly BackupEntry[]): Promise<BackupFile[]> => {
+    const contents = { cluster: 'shop', entries: pagesOf(ENTRIES), clock: () => 5, missing: new Set<string>() };
+    return allOf(backupOf({ ...contents, overrides: pagesOf(changes) }, PART_BYTES));
+  };
+  t.like((await read(given(await filesWith([])))).manifest, { format: 1, overrides: undefined });
+
+  const rounds = ['second', 'third'].flatMap((text) => ENTRIES.map((_, index) => entry(index + 50, text)));
+  const changes = [...rounds, entry(3, 'brief'), { ...entry(3), record: Buffer.alloc(0) }];
+  const latest = (entries: readonly BackupEntry[]) =>
+    Object.fromEntries(entries.map(({ key, record }) => [key, record]));
+  const files = await filesWith(changes);
+  for (const order of [files, files.toReversed(), files.toSorted((a, b) => a.name.localeCompare(b.name))]) {
+    const { manifest, problems, entries } = await read(given(order));
+    t.deepEqual([manifest.format, manifest.keys, problems], [2, 100, []]);
+    t.deepEqual(latest(entries), latest([...ENTRIES, ...changes]));
+  }
+  t.regex((await read(given(files.toSpliced(-2, 1)))).problems.join(), /is missing/);
+});

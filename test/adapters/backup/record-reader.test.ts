@@ -3,14 +3,15 @@ import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { AdminCalls, NodeReport, RecordReport } from '../../../src/ports/admin.js';
+import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
 
 const IDS = ['n1', 'n2', 'n3', 'n4'];
 const NODES = IDS.map((id) => ({ id, address: `${id}:1` }));
 const ring = new Ring({ nodes: IDS, replicas: 3 });
 const KEYS = Array.from({ length: 500 }, (_, index) => `key-${index}`);
 
-/** A fake node that returns up to `most` of its own keys per request and fails after `lastsFor` requests. */
-function node(id: string, { most = Infinity, lastsFor = Infinity } = {}) {
+/** A fake node that returns up to `maxRecords` of its own keys per request and fails after `lastsFor` requests. */
+function node(id: string, { maxRecords = Infinity, lastsFor = Infinity } = {}) {
   const asked: number[] = [];
   const unlessGone = <T>(answer: () => T): Promise<T> =>
     asked.length > lastsFor ? Promise.reject(new FulcrumError(GONE)) : Promise.resolve(answer());
@@ -20,7 +21,9 @@ function node(id: string, { most = Infinity, lastsFor = Infinity } = {}) {
       asked.push(keys.length);
       return unlessGone(() => {
         if (keys.some((key) => !ring.replicasOf(key).includes(id))) throw new Error('not one of its keys');
-        const records = keys.slice(0, most).map((key) => Buffer.from(key.endsWith('7') ? '' : `record of ${key}`));
+        const records = keys
+          .slice(0, maxRecords)
+          .map((key) => Buffer.from(key.endsWith('7') ? '' : `record of ${key}`));
         return { records, clock: asked.length, missing: [] };
       });
     },
@@ -33,7 +36,7 @@ const GONE = { code: 'UNAVAILABLE', message: 'gone', definite: true, retryable: 
 const EXPECTED = KEYS.filter((key) => !key.endsWith('7')).map((key) => [key, `record of ${key}`]);
 
 async function read(nodes: ReadonlyMap<string, { readonly calls: AdminCalls }>): Promise<string[][]> {
-  const reader = new RecordReader(['n2:1'], (address) => nodes.get(address)!.calls);
+  const reader = new RecordReader(new ReadyNodes(['n2:1'], (address) => nodes.get(address)!.calls));
   const entries = await reader.read(KEYS);
   return entries.map(({ key, record }) => [key, Buffer.from(record).toString()]);
 }
@@ -44,13 +47,15 @@ test("records are read from each key's replicas in key order, skipping keys with
 });
 
 test('the batch size shrinks when a node returns partial results, and all keys are still read', async (t) => {
-  const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id, { most: 3 })]));
+  const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id, { maxRecords: 3 })]));
   t.deepEqual(await read(nodes), EXPECTED);
   for (const { asked } of nodes.values()) t.true(asked.slice(1).every((count) => count <= 6));
 });
 
 test('reads fail over to another replica when a node dies', async (t) => {
-  const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id, { most: 10, lastsFor: id === 'n1' ? 2 : Infinity })]));
+  const nodes = new Map(
+    IDS.map((id) => [`${id}:1`, node(id, { maxRecords: 10, lastsFor: id === 'n1' ? 2 : Infinity })]),
+  );
   t.deepEqual(await read(nodes), EXPECTED);
 });
 
@@ -64,12 +69,13 @@ test('behind a load balancer, the reader keeps one connection to each node and c
     opened.add(calls);
     return calls;
   };
-  const reader = new RecordReader(['n2:1'], open, undefined, ['balancer:1']);
+  const nodes = new ReadyNodes(['n2:1'], open, ['balancer:1']);
+  const reader = new RecordReader(nodes);
   t.deepEqual(
     (await reader.read(KEYS)).map(({ key, record }) => [key, Buffer.from(record).toString()]),
     EXPECTED,
   );
   t.is(opened.size, IDS.length);
-  reader.close();
+  nodes.close();
   t.is(opened.size, 0);
 });

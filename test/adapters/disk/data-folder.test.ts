@@ -148,9 +148,11 @@ async function flippedIdentities(t: ExecutionContext) {
   const options = { folder: await newFolder(t), cluster: 'c', node: 'n1' };
   await openDataFolder(options);
   const file = join(options.folder, 'identity.json');
-  const whole = await readFile(file);
+  const original = await readFile(file);
   const masks = [1, 2, 4, 8, 16, 32, 64, 128, 255];
-  const flips = [...whole].flatMap((byte, at) => masks.map((mask) => Buffer.from(whole).fill(byte ^ mask, at, at + 1)));
+  const flips = [...original].flatMap((byte, at) =>
+    masks.map((mask) => Buffer.from(original).fill(byte ^ mask, at, at + 1)),
+  );
   return { options, file, flips };
 }
 

@@ -130,9 +130,9 @@ test('a LevelDB log that is corrupt before its last write is rejected, not trunc
   await writeFile(log, Buffer.from(content).fill(0, 32_768, 65_536));
   t.regex((await refusal(t, folder)).message, /log is damaged at byte 32768/);
   await writeFile(log, content);
-  const mended = await openLevelStore({ folder });
-  t.is(textOf((await read(mended, ['fourth']))[0]), 'fourth');
-  await mended.close();
+  const repaired = await openLevelStore({ folder });
+  t.is(textOf((await read(repaired, ['fourth']))[0]), 'fourth');
+  await repaired.close();
 });
 
 test('a large last write with a missing middle block loses only that write', async (t) => {

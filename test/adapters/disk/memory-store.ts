@@ -118,7 +118,7 @@ export class MemoryStore implements LoggedStore {
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
     this.#later(done, [], () =>
       [...this.#records]
-        .map(([key, bytes]) => ({ key, expiresAt: decodeRecord(bytes).state?.expiresAt ?? 0 }))
+        .map(([key, bytes]) => ({ key, expiresAt: decodeRecord(bytes).state?.sweepAt ?? 0 }))
         .filter(({ expiresAt }) => expiresAt > 0 && expiresAt <= until)
         .filter((expiry) => after === null || compareExpiries(expiry, after) > 0)
         .sort(compareExpiries)

@@ -58,6 +58,7 @@ export class LinkNode implements LinkReceiver {
   /** Whether the node claims that its earlier requests are still unanswered. */
   isAwaitingReplies = false;
   members = MEMBERS;
+  hasTransactions = false;
   software: SoftwareVersion = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
   secret = SECRET;
   /** The node's certificate. Undefined for plaintext. */
@@ -82,6 +83,7 @@ export class LinkNode implements LinkReceiver {
       software: this.software,
       epochs: () => EPOCHS,
       members: () => this.members,
+      hasTransactions: () => this.hasTransactions,
       dial: () => ({}),
       tls: this.tls,
       secret: this.secret,

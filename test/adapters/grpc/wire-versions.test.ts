@@ -89,3 +89,15 @@ test('a client gets the highest common wire version, or the minimum if it announ
   raw.close();
   await server.stop();
 });
+
+test('a node with transactions has no link to an older node, in either direction', async (t) => {
+  const [a, b] = await linked(NEW, 10);
+  for (const one of [a, b]) t.teardown(() => one.stop());
+  a.hasTransactions = true;
+  a.links.reset('b');
+  b.links.reset('a');
+  await until(() => a.links.refusals.has('b') && b.links.refusals.has('a'), 'both links are refused');
+  t.regex(a.links.refusals.get('b')!, /transactions.*upgrade that node/);
+  t.regex(b.links.refusals.get('a')!, /transactions.*upgrade that node/);
+  t.deepEqual([a.ups.length, b.ups.length], [1, 1]);
+});

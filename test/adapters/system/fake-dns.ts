@@ -15,7 +15,7 @@ export const fakeDns = {
   names: new Map<string, FakeName>(),
   asked: [] as string[],
   running: 0,
-  mostRunning: 0,
+  maxRunning: 0,
   count: (name: string): number => fakeDns.asked.filter((one) => one === name).length,
 };
 
@@ -25,7 +25,7 @@ dns.lookup = ((name: string, options: LookupOptions, done: Done): void => {
   const { delayMs, address = '127.0.0.1', failure } = fakeDns.names.get(name) ?? { delayMs: 0, failure: 'ENOTFOUND' };
   fakeDns.asked.push(name);
   fakeDns.running += 1;
-  fakeDns.mostRunning = Math.max(fakeDns.mostRunning, fakeDns.running);
+  fakeDns.maxRunning = Math.max(fakeDns.maxRunning, fakeDns.running);
   setTimeout(() => {
     fakeDns.running -= 1;
     if (failure !== undefined) done(Object.assign(new Error(`getaddrinfo ${failure} ${name}`), { code: failure }));

@@ -18,7 +18,7 @@ test.serial('many connections share one look-up per name, and at most two look-u
   for (const name of names) fakeDns.names.set(name, { delayMs: 20 });
   await Promise.all(names.flatMap((name) => Array.from({ length: 50 }, () => resolveHost(name))));
   t.deepEqual(fakeDns.asked, names);
-  t.is(fakeDns.mostRunning, 2);
+  t.is(fakeDns.maxRunning, 2);
 });
 
 test.serial('an IP address needs no look-up', (t) => {

@@ -242,6 +242,7 @@ const accept = fc.record({
   skewEvidence,
   base: fc.option(ballotsOrNone, { nil: undefined, freq: 3 }),
 });
+const firstWrite = accept.map((message) => ({ ...message, skewEvidence: undefined, base: undefined }));
 const read = fc.record({ kind: fc.constant('read' as const), key: keys, known: ballotsOrNone });
 const write = fc.record({ kind: fc.constant('write' as const), key: keys, operation: operations, base: ballotsOrNone });
 
@@ -268,6 +269,7 @@ export const requestFrames: fc.Arbitrary<RequestFrame | Heartbeat> = fc.oneof(
   fc.record({ kind: fc.constant('write' as const), ...head, messages: fc.array(write, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('prepare' as const), ...head, messages: fc.array(prepare, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('accept' as const), ...head, messages: fc.array(accept, { maxLength: 20 }) }),
+  fc.record({ kind: fc.constant('create' as const), ...head, messages: fc.array(firstWrite, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('read' as const), ...head, messages: fc.array(read, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('forward' as const), ...head, messages: fc.array(requests, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('heartbeat' as const), sentMs: fc.double({ min: 0, max: 1e9, noNaN: true }) }),

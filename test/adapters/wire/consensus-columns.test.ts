@@ -63,7 +63,7 @@ test('requests are decoded as they were encoded for wire version 10', (t) => {
   fc.assert(
     fc.property(requestFrames, (frame) => {
       const decoded = decodeLinkRequest(encodeRequestFrame(frame, 7, 10));
-      t.deepEqual(comparable(decoded), comparable({ kind: 'said', position: 7, frame }));
+      t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));
     }),
     { examples },
   );
@@ -81,7 +81,7 @@ test('replies are decoded as they were encoded for wire version 10, also promise
   fc.assert(
     fc.property(replyFrames, (frame) => {
       const decoded = decodeLinkReply(encodeReplyFrame(frame, 7, 10));
-      t.deepEqual(comparable(decoded), comparable({ kind: 'said', position: 7, frame }));
+      t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));
     }),
     { examples },
   );

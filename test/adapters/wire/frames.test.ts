@@ -69,7 +69,7 @@ test('echo (health probe) frames round-trip in both directions', (t) => {
 test('requests between nodes are decoded as they were encoded', (t) => {
   fc.assert(
     fc.property(requestFrames, (frame) => {
-      same(t, decodeLinkRequest(encodeRequestFrame(frame, 7)), { kind: 'said', position: 7, frame });
+      same(t, decodeLinkRequest(encodeRequestFrame(frame, 7)), { kind: 'positioned', position: 7, frame });
     }),
   );
 });
@@ -77,7 +77,7 @@ test('requests between nodes are decoded as they were encoded', (t) => {
 test('answers between nodes are decoded as they were encoded', (t) => {
   fc.assert(
     fc.property(replyFrames, (frame) => {
-      same(t, decodeLinkReply(encodeReplyFrame(frame, 7)), { kind: 'said', position: 7, frame });
+      same(t, decodeLinkReply(encodeReplyFrame(frame, 7)), { kind: 'positioned', position: 7, frame });
     }),
   );
 });

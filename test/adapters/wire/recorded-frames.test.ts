@@ -11,13 +11,15 @@ interface Recorded {
   readonly says: object;
 }
 
-const KINDS = 22;
+/** Recordings from version 12 on also have the `create` frame. */
+const kindsIn = (version: number): number => (version < 12 ? 22 : 23);
 
 /** Field and kind names in the recordings, with their names in the source. Frames encode both by position. */
 const CURRENT_NAMES = new Map([
   ['"edition":', '"software":'],
   ['"precedent":', '"skewEvidence":'],
   ['"stand":', '"policyState":'],
+  ['"kind":"said"', '"kind":"positioned"'],
   ['"kind":"follow"', '"kind":"ownerWrite"'],
 ]);
 
@@ -25,7 +27,7 @@ function withCurrentNames(line: string): string {
   return [...CURRENT_NAMES].reduce((text, [recorded, current]) => text.replaceAll(recorded, current), line);
 }
 
-for (const version of [8, 9, 10, 11]) {
+for (const version of [8, 9, 10, 11, 12]) {
   test(`recorded wire version ${version} frames decode correctly and re-encode to identical bytes`, (t) => {
     const recorded = readFileSync(fixture(`version-${version}/frames.jsonl`), 'utf8')
       .trimEnd()
@@ -40,6 +42,6 @@ for (const version of [8, 9, 10, 11]) {
       const { kind, frame: asked } = says as { readonly kind: string; readonly frame?: { readonly kind: string } };
       kinds.add(`${from}: ${asked?.kind ?? kind}`);
     }
-    t.is(kinds.size, KINDS, 'the fixture covers every frame kind');
+    t.is(kinds.size, kindsIn(version), 'the fixture covers every frame kind');
   });
 }

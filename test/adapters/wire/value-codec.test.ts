@@ -199,7 +199,7 @@ test('dropping one field of an error keeps its other fields and those of other e
   const inner = errorWith({ retry: () => 1, code: 'INNER' });
   const rows = Object.assign([1], { failure: errorWith({ code: 'EXTRA' }) });
   const stored = roundTrip([rows, errorWith({ request: cyclic({}), inner, code: 'OUTER' })]);
-  const whole = [[1], errorWith({ inner: errorWith({ code: 'INNER' }), code: 'OUTER' })];
-  deepStrictEqual(stored, roundTrip(whole));
-  t.is(codec.encode(whole).dropped, undefined);
+  const lossless = [[1], errorWith({ inner: errorWith({ code: 'INNER' }), code: 'OUTER' })];
+  deepStrictEqual(stored, roundTrip(lossless));
+  t.is(codec.encode(lossless).dropped, undefined);
 });

@@ -26,7 +26,7 @@ const clusterOfAll = (): Promise<ChaosCluster> => (shared ??= startChaosCluster(
 
 test.after.always(async () => (await shared)?.stop());
 
-async function whole(t: ExecutionContext): Promise<ChaosCluster> {
+async function healthyCluster(t: ExecutionContext): Promise<ChaosCluster> {
   const cluster = await clusterOfAll();
   t.teardown(() => cluster.heal());
   return cluster;
@@ -43,7 +43,7 @@ async function comesAndGoes(t: ExecutionContext, cluster: ChaosCluster, fault: F
 }
 
 test.serial('after a disk loss, the node restarts empty and its peers detect the loss', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await (await cluster.connect()).put('kept', 'by the others', { level: 'ALL' });
   await comesAndGoes(t, cluster, loseDisk(cluster, 'n3'));
   const log = join(cluster.nodes[2]!.folder, 'node.log');
@@ -57,12 +57,12 @@ test.serial('after a disk loss, the node restarts empty and its peers detect the
 });
 
 test.serial('a partition can be injected and healed', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await comesAndGoes(t, cluster, partition(cluster, 'n1 | n2 n3'));
 });
 
 test.serial('a one-way partition lets traffic through in the opposite direction', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await comesAndGoes(t, cluster, partition(cluster, 'n1 > n2'));
   await cluster.inject(partition(cluster, 'n1 > n2'));
   const isOneWay = async (): Promise<boolean> => {
@@ -78,19 +78,19 @@ test.serial('a one-way partition lets traffic through in the opposite direction'
 });
 
 test.serial('clients can be cut off from one node alone', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await comesAndGoes(t, cluster, partition(cluster, 'clients | n1'));
 });
 
 test.serial('latency can be injected and healed in one direction', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await comesAndGoes(t, cluster, latency(cluster, { from: 'n1', to: 'n2', ms: 300, jitterMs: 50 }));
   const { attributes } = await only(cluster, latency(cluster, { from: 'n1', to: 'n2', ms: 300 }));
   t.deepEqual(attributes, { latency: 300, jitter: 0 });
 });
 
 test.serial('latency on a client link delays responses until it is healed', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await comesAndGoes(t, cluster, latency(cluster, { from: 'clients', to: '*', ms: 200 }));
   await cluster.inject(latency(cluster, { from: '*', to: 'clients', ms: 300 }));
   const client = await cluster.connect({ hedge: false });
@@ -100,24 +100,24 @@ test.serial('latency on a client link delays responses until it is healed', asyn
 });
 
 test.serial('a bandwidth limit can be injected and healed', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await comesAndGoes(t, cluster, bandwidth(cluster, { from: 'n2', to: 'n3', kbPerSecond: 50 }));
 });
 
 test.serial('connection resets can be injected and healed', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await comesAndGoes(t, cluster, resets(cluster, { from: 'n3', to: 'n1' }));
 });
 
 test.serial('healing restarts a killed node and resumes a paused one', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await comesAndGoes(t, cluster, pause(cluster, 'n2'));
   await comesAndGoes(t, cluster, kill(cluster, 'n2'));
   t.true(cluster.nodes.every(({ running }) => running));
 });
 
 test.serial('combined faults can be healed independently', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   const cut = partition(cluster, 'n1 > n2');
   const slow = latency(cluster, { from: 'n1', to: 'n2', ms: 100 });
   const other = latency(cluster, { from: 'n1', to: 'n2', ms: 50 });
@@ -132,7 +132,7 @@ test.serial('combined faults can be healed independently', async (t) => {
 });
 
 test.serial('a second partition replaces the first and keeps other faults', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await cluster.latency('n1', 'n2', 30);
   await cluster.partition('n1 | n2 n3');
   await cluster.partition('n1 > n2');
@@ -146,7 +146,7 @@ test.serial('a second partition replaces the first and keeps other faults', asyn
 });
 
 test.serial('one heal call recovers from a partition, a killed node and a paused node', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await cluster.partition('isolate n1');
   await cluster.kill('n2');
   await cluster.pause('n3');
@@ -156,7 +156,7 @@ test.serial('one heal call recovers from a partition, a killed node and a paused
 });
 
 test.serial('a node can be restarted while it is partitioned', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   await cluster.partition('isolate n2');
   await cluster.kill('n2');
   await cluster.restart('n2');
@@ -164,7 +164,7 @@ test.serial('a node can be restarted while it is partitioned', async (t) => {
 });
 
 test.serial('a fault whose effect cannot be observed is undone and reported as an error', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   const cut = partition(cluster, 'n1 > n2');
   let healed = false;
   const without: Fault = {
@@ -181,7 +181,7 @@ test.serial('a fault whose effect cannot be observed is undone and reported as a
 });
 
 test.serial('invalid fault arguments are rejected before anything changes', async (t) => {
-  const cluster = await whole(t);
+  const cluster = await healthyCluster(t);
   for (const wrong of [
     () => latency(cluster, { from: 'n1', to: 'n1', ms: 1 }),
     () => latency(cluster, { from: 'n1', to: 'n9', ms: 1 }),

@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Janitor } from '../../../cluster/processes/orphan-cleanup.js';
+import { OrphanCleanup } from '../../../cluster/processes/orphan-cleanup.js';
 import { killAndWait } from '../../../cluster/processes/signals.js';
 import { startEmbedded, startInstalled, type ToxiproxyProcess } from '../../../chaos/toxiproxy/toxiproxy-process.js';
 
@@ -14,17 +14,17 @@ export interface Subject {
 /** `program` is the path of toxiproxy-server, or undefined for the embedded server. */
 export async function startSubject(program: string | undefined): Promise<Subject> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-toxiproxy-'));
-  const janitor = new Janitor(folder);
+  const cleanup = new OrphanCleanup(folder);
   const options = { withParent: true, logFile: join(folder, 'log') };
   const server: ToxiproxyProcess = await (program === undefined
     ? startEmbedded(options)
     : startInstalled(program, options));
-  janitor.watch(server);
+  cleanup.watch(server);
   return {
     url: server.url,
     stop: async () => {
       await killAndWait(server);
-      await janitor.finish();
+      await cleanup.finish();
       await rm(folder, { recursive: true, force: true });
     },
   };

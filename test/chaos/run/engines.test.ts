@@ -23,6 +23,7 @@ test('scenarios that Cassandra does not support are rejected, naming the unsuppo
   });
   const names = refused.map(({ name }) => name).sort();
   t.deepEqual(names, [
+    'bank',
     'bridge',
     'clock-ahead',
     'come-and-go',

@@ -113,7 +113,10 @@ test('the shipped scenarios can be read, and cover every policy', async (t) => {
 });
 
 test('an unknown scenario name is rejected with the list of built-in scenarios', async (t) => {
-  await t.throwsAsync(findScenario('splitbrain'), { code: 'INVALID_ARGUMENT', message: /one of: bridge, clock-ahead/ });
+  await t.throwsAsync(findScenario('splitbrain'), {
+    code: 'INVALID_ARGUMENT',
+    message: /one of: bank, bridge, clock-ahead/,
+  });
   await t.throwsAsync(findScenario('./none.scenario'), { code: 'INVALID_ARGUMENT', message: /cannot be read/ });
 });
 

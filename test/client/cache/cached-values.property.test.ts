@@ -130,9 +130,9 @@ class Run {
     const startedMs = this.#here.clock.nowMs;
     const told = this.#told.get(key) ?? -1;
     const { found, value, source, ageMs } = await this.cache.get<Buffer>(key);
-    const at = found ? this.#indexOf(key, value!) : -1;
+    const at = found ? this.#indexOf(key, value) : -1;
     const next = this.#registers.of(key)[at + 1];
-    if (found && at < 0) throw new Error(`${key} never had ${value!.toString()}`);
+    if (found && at < 0) throw new Error(`${key} never had ${value.toString()}`);
     if (at < told) throw new Error(`${key} returned a value older than this client's last write (${source})`);
     if (source === 'cache' && ageMs > this.#maxAgeMs) throw new Error(`a cache hit was ${ageMs} ms old`);
     if (next !== undefined && next.sinceMs < startedMs - this.#maxAgeMs) throw new Error(`${key} is old (${source})`);

@@ -1,11 +1,12 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { setImmediate } from 'node:timers/promises';
+import { queryObjects } from 'node:v8';
 import test from 'ava';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../../src/ports/pipe.js';
 import { hmacCursorSeal } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { Client } from '../../../src/client/client.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
+import { ListEntry } from '../../../src/client/timer-wheel.js';
 import { HALF, NO_CHANGES } from '../client-fixture.js';
 import { FakeClock } from '../fake-clock.js';
 import { mutated } from '../fake-cluster.js';
@@ -15,25 +16,18 @@ const IN_FLIGHT = 10_000;
 const MEASURED = 4_000;
 const VALUE = new Uint8Array(100);
 
-setFlagsFromString('--expose-gc');
-const collect = runInNewContext('gc') as () => void;
-
-function heapBytes(): number {
-  collect();
-  collect();
-  return process.memoryUsage().heapUsed;
-}
-
 /** Fake nodes that either discard requests or answer them on demand. */
 class Forgetful implements PipeTransport {
   asked: { readonly events: PipeEvents; readonly request: PipeRequest }[] = [];
   isKeeping = false;
+  onRequest: ((request: PipeRequest) => void) | undefined;
 
   constructor(private readonly clock: FakeClock) {}
 
   open(address: string, _client: unknown, events: PipeEvents): Pipe {
     this.clock.defer(() => events.opened(this.#hello(address)));
     const send = (batch: readonly PipeRequest[]): void => {
+      for (const request of batch) this.onRequest?.(request);
       if (this.isKeeping) for (const request of batch) this.asked.push({ events, request });
     };
     return { send, echo: (batch) => events.echoed(batch.map(({ id }) => id)), queuedBytes: 0, close: () => undefined };
@@ -75,54 +69,52 @@ async function forgetful(): Promise<{ client: Client; clock: FakeClock; nodes: F
   return { client: await opening, clock, nodes };
 }
 
-/** Starts one round of puts and resolves when all have settled. */
-function puts(client: Client, signal?: AbortSignal): Promise<unknown> {
-  const calls = Array.from({ length: MEASURED }, (_, i) => client.put(`k${i}`, VALUE, { timeoutMs: 900, signal }));
-  return Promise.allSettled(calls);
+/** Collects garbage, then counts the reachable calls and other entries of the client's timers and queues. */
+async function countEntries(): Promise<number> {
+  // A WeakRef keeps its target alive until the current task ends.
+  await setImmediate();
+  return queryObjects(ListEntry, { format: 'count' });
 }
 
-/** Returns the heap growth over several rounds, after a warm-up. */
-async function growth(round: () => Promise<void>): Promise<number> {
-  for (let i = 0; i < 2; i += 1) await round();
-  const before = heapBytes();
-  for (let i = 0; i < 4; i += 1) await round();
-  return heapBytes() - before;
+/** The client may keep its latest few objects. A leak keeps at least one for each of the `MEASURED` calls. */
+const RETAINED_MAX = 40;
+
+for (const outcome of ['OK', 'OUTCOME_UNKNOWN', 'ABORTED']) {
+  test.serial(`calls that end with ${outcome} release their entries, requests, promises and results`, async (t) => {
+    const { client, clock, nodes } = await forgetful();
+    // The head of each empty list is an entry too.
+    const idleEntries = await countEntries();
+    const tracked: WeakRef<object>[] = [];
+    const track = (object: object): void => void tracked.push(new WeakRef(object));
+    nodes.isKeeping = outcome === 'OK';
+    nodes.onRequest = ({ request }) => track(request);
+    const outcomes: string[] = [];
+    const ended = (result: object): void => {
+      track(result);
+      outcomes.push('code' in result ? String(result.code) : 'OK');
+    };
+    const controller = new AbortController();
+    for (let i = 0; i < MEASURED; i += 1) {
+      const call = client.put(`k${i}`, VALUE, { timeoutMs: 900, signal: controller.signal });
+      track(call);
+      call.then(ended, ended);
+    }
+    await clock.turn();
+    if (outcome === 'OK') {
+      t.true((await countEntries()) >= MEASURED, 'calls in flight are counted');
+      nodes.answer();
+    }
+    if (outcome === 'ABORTED') controller.abort();
+    await clock.pass(outcome === 'OK' ? 0 : 2_000);
+    t.is(outcomes.length, MEASURED);
+    t.deepEqual([...new Set(outcomes)], [outcome]);
+
+    const entries = (await countEntries()) - idleEntries;
+    const objects = tracked.filter((reference) => reference.deref() !== undefined).length;
+    t.true(Math.max(entries, objects) <= RETAINED_MAX, `${entries} entries and ${objects} other objects are retained`);
+    await client.close();
+  });
 }
-
-/** The heap growth that counts as a leak: a quarter of the memory that one burst of calls needs. */
-const BOUND_BYTES = (MEASURED * (512 + VALUE.length)) / 4;
-
-test.serial('repeated bursts of successful calls do not leak memory', async (t) => {
-  const { client, clock, nodes } = await forgetful();
-  nodes.isKeeping = true;
-  const grown = await growth(async () => {
-    const done = puts(client);
-    await clock.turn();
-    t.is(nodes.asked.length, MEASURED);
-    nodes.answer();
-    await done;
-  });
-  t.true(grown < BOUND_BYTES, `${grown} bytes`);
-});
-
-test.serial('calls that time out or are aborted do not leak memory', async (t) => {
-  const { client, clock } = await forgetful();
-  const timedOut = await growth(async () => {
-    const done = puts(client);
-    await clock.pass(2_000);
-    await done;
-  });
-  t.true(timedOut < BOUND_BYTES, `${timedOut} bytes`);
-  const aborted = await growth(async () => {
-    const giveUp = new AbortController();
-    const done = puts(client, giveUp.signal);
-    await clock.turn();
-    giveUp.abort();
-    await done;
-    await clock.pass(2_000);
-  });
-  t.true(aborted < BOUND_BYTES, `${aborted} bytes`);
-});
 
 test.serial('the queue of waiting calls is bounded, and further calls are refused', async (t) => {
   const { client, clock, nodes } = await forgetful();

@@ -100,6 +100,44 @@ test('a call in flight when the breakers open waits for them and succeeds', asyn
   t.is((await settled(here, put)).key, KEY);
 });
 
+/** Opens every breaker with a burst of writes, and then answers them late. */
+async function afterLateReplies(reply: typeof goodReply): Promise<Connected> {
+  const here = await strict();
+  const { client, clock, cluster } = here;
+  void Promise.allSettled(Array.from({ length: 30 }, (_, at) => client.put(`burst/${at}`, at)));
+  while (client.breakers.some(({ state }) => state.kind !== 'open')) await clock.pass(50);
+  for (const { node, pipe, sent, request } of [...cluster.received]) pipe.answer(sent, reply(node, request));
+  await clock.turn();
+  return here;
+}
+
+test('a new call waits for the open breakers of nodes that are completing earlier calls', async (t) => {
+  const here = await afterLateReplies(goodReply);
+  const sent = here.cluster.received.length;
+  here.cluster.script = goodReply;
+  const puts = Promise.allSettled(Array.from({ length: 30 }, (_, at) => here.client.put(`next/${at}`, at)));
+  await here.clock.pass(500);
+  t.is(here.cluster.received.length, sent, 'nothing is sent while the breakers are open');
+  t.deepEqual(
+    (await settled(here, puts)).filter(({ status }) => status === 'rejected'),
+    [],
+  );
+});
+
+test('a new call fails fast if the late replies are errors', async (t) => {
+  const here = await afterLateReplies(() => errorReply('TIMEOUT'));
+  await fails(t, here.client.put(KEY, 1), 'CIRCUIT_OPEN');
+});
+
+test('a new call fails fast again once the probes after late replies go unanswered', async (t) => {
+  const here = await afterLateReplies(goodReply);
+  await here.clock.pass(1_100);
+  void Promise.allSettled(Object.values(PRIMARY_OF).map((key) => here.client.put(key, 1)));
+  await here.clock.pass(400);
+  for (const { state } of here.client.breakers) t.like(state, { kind: 'open', openMs: 10_000 });
+  await fails(t, here.client.put(KEY, 1), 'CIRCUIT_OPEN');
+});
+
 const MANY_KEYS = Array.from({ length: 300 }, (_, index) => `many/${index}`);
 const BATCHES = {
   putMany: ({ client }: Connected) =>

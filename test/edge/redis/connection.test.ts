@@ -1,5 +1,8 @@
 /** Tests pipelining, ordering, backpressure and protocol errors on Redis connections. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { Socket } from 'node:net';
 import test from 'ava';
+import { until } from '../../until.js';
 import { encoded, replyText, type DecodedReply } from './raw-redis.js';
 import { startTestEndpoint } from './redis-rig.js';
 
@@ -40,13 +43,23 @@ test('pipelined commands on one key are batched into few cluster requests', asyn
 test('a client that stops reading is paused and can resume reading its replies', async (t) => {
   const { redis, another } = await startTestEndpoint(t);
   await redis.ask('SET', 'large', new Uint8Array(500_000).fill(65));
+  const accepted: Socket[] = [];
+  const onAccept = (message: unknown): void => void accepted.push((message as { socket: Socket }).socket);
+  subscribe('net.server.socket', onAccept);
+  t.teardown(() => void unsubscribe('net.server.socket', onAccept));
   const slow = await another();
+  const { localPort, remotePort } = slow.socket;
+  const serverSide = await until(() =>
+    accepted.find((one) => one.remotePort === localPort && one.localPort === remotePort),
+  );
   slow.socket.pause();
-  const before = process.memoryUsage().arrayBuffers;
   for (let i = 0; i < 2_000; i += 1) slow.socket.write(encoded(['GET', 'large']));
+  await until(() => serverSide.isPaused() && serverSide.writableNeedDrain);
   for (let i = 0; i < 50; i += 1) t.is(await redis.say('PING'), 'PONG');
-  const grown = process.memoryUsage().arrayBuffers - before;
-  t.true(grown < 200_000_000, `${grown} bytes for a client that reads nothing`);
+  // Each started GET holds a reply, either in the connection's queue or in a socket buffer.
+  const started = Number(/total_commands_processed:(\d+)/.exec(replyText(await redis.ask('INFO', 'stats')))?.[1]);
+  t.true(started < 400, `${started} commands started`);
+  t.true(serverSide.writableLength < 1_000_000, `${serverSide.writableLength} bytes wait in the socket`);
   slow.socket.resume();
   for (let i = 0; i < 40; i += 1) t.is(replyText(await slow.next()).length, 500_000);
 });

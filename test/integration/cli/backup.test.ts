@@ -1,12 +1,15 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { Server, ServerCredentials } from '@grpc/grpc-js';
 import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
 import { localTopology } from '../../../cluster/planned-topology.js';
-import { readBackup } from '../../../src/adapters/backup/backup-files.js';
-import { filesIn } from '../../../src/adapters/backup/backup-folder.js';
-import { sha256 } from '../../../src/adapters/backup/part-files.js';
+import { backupOf, readBackup } from '../../../src/adapters/backup/backup-files.js';
+import { filesIn, saveBackup } from '../../../src/adapters/backup/backup-folder.js';
+import { DELETED, sha256 } from '../../../src/adapters/backup/part-files.js';
 import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { writeClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
 import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
@@ -16,7 +19,8 @@ import { USERS_KEY } from '../../../src/core/permissions.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
 import { putAll, untilAnswered } from '../calls/client-helpers.js';
 import { until } from '../../until.js';
-import { cliIn, workFolder, type Finished } from './run-cli.js';
+import { cliIn, ownPorts, RunningCli, workFolder, type Finished } from './run-cli.js';
+import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
 
 const KEYS = Array.from({ length: 400 }, (_, index) => `key/${index}`);
 
@@ -30,11 +34,11 @@ interface BackedUp {
 /** Returns each record's contents as text. Omits ballots, which can increase while the version stays the same. */
 async function recordsOf(client: Client, token: string): Promise<readonly string[]> {
   const addresses = client.cluster.nodes.map(({ address }) => address);
-  const reader = new RecordReader(addresses, (one) => new AdminClient(one, new MsgpackValueCodec(), { token }));
+  const nodes = new ReadyNodes(addresses, (one) => new AdminClient(one, new MsgpackValueCodec(), { token }));
   const keys = [USERS_KEY];
   for await (const page of client.listKeys()) keys.push(...page);
-  const records = await reader.read(keys);
-  reader.close();
+  const records = await new RecordReader(nodes).read(keys);
+  nodes.close();
   return records.map(({ key, record }) => {
     const { maxOpTime, state } = decodeRecord(record);
     const { version, expiresAt, owner, windowFloor, window, value } = state!;
@@ -200,4 +204,73 @@ test('neither a backup nor a restore is faster than --rate allows', async (t) =>
     // Assert only a lower bound on the duration, so that a slow machine cannot fail the test.
     t.true(seconds >= 4, `${command} of 400 kB took ${seconds} s`);
   }
+});
+
+test('a backup starts again if transactions are enabled, and a second one waits until it is interrupted', async (t) => {
+  t.timeout(400_000);
+  const folder = await workFolder(t);
+  await using cluster = await startCluster({ nodes: 1 });
+  await using client = await cluster.connect({ timeoutMs: 30_000 });
+  await client.put('a', 'x'.repeat(2_000));
+  const start = (...args: string[]): RunningCli => {
+    const cli = new RunningCli(folder, ['backup', ...args, '--cluster', cluster.file, '--json']);
+    t.teardown(() => void cli.child.kill('SIGKILL'));
+    return cli;
+  };
+  const first = start('first', '--rate', '1000');
+  await until(() => existsSync(join(folder, 'first')));
+  first.child.kill('SIGSTOP');
+  await client.atomic().put('a', 1).put('b', 1).commit();
+  first.child.kill('SIGCONT');
+  t.like(await saidBy(t, first.finished), { keys: 2, overrides: undefined });
+  t.regex(first.err, /enabled during the backup. Starting again/);
+
+  const slow = start('slow', '--rate', '1');
+  await until(() => existsSync(join(folder, 'slow')));
+  const waiting = start('waiting');
+  await waiting.waitForOutput(/Waiting for another backup/);
+  t.like(await saidBy(t, start('plain', '--no-atomic').finished), { keys: 2 });
+  slow.child.kill('SIGINT');
+  await slow.finished;
+  t.is(slow.child.signalCode, 'SIGINT');
+  t.like(await saidBy(t, waiting.finished), { keys: 2 });
+});
+
+test('a restore applies the changes, creations and deletions of overriding parts', async (t) => {
+  t.timeout(400_000);
+  const folder = await workFolder(t);
+  await using cluster = await startCluster({ nodes: 1 });
+  await using client = await cluster.connect({ timeoutMs: 30_000 });
+  const nodes = new ReadyNodes(cluster.addresses, (one) => new AdminClient(one, new MsgpackValueCodec()));
+  t.teardown(() => nodes.close());
+  const reader = new RecordReader(nodes);
+  await client.atomic().put('a', 1).put('b', 1).commit();
+  const entries = Readable.from([await reader.read(['a', 'b'])]);
+  await client.atomic().put('b', 2).put('c', 2).commit();
+  const overrides = Readable.from([
+    await reader.read(['b', 'c']),
+    ['a', 'never'].map((key) => ({ key, record: DELETED })),
+  ]);
+  await saveBackup(
+    join(folder, 'b'),
+    backupOf({ cluster: 'old', entries, overrides, clock: () => reader.clock, missing: new Set() }),
+  );
+
+  t.like(await saidBy(t, cliIn(folder)('restore', 'b', '--nodes', '1', '--json')), { keys: 2, overrides: 4 });
+  await saidBy(t, cliIn(folder)('up', '--detach', '--json', ...(await ownPorts())));
+  await using restored = await connect({ cluster: join(folder, '.fulcrum', 'cluster.json'), timeoutMs: 30_000 });
+  const found: Record<string, unknown> = {};
+  for await (const { key, value } of restored.scan()) found[key] = value;
+  t.deepEqual(found, { b: 2, c: 2 });
+});
+
+test('a node without the Marks call counts as a cluster without transactions', async (t) => {
+  const server = new Server();
+  const port = await new Promise<number>((resolve) =>
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
+  );
+  t.teardown(() => server.forceShutdown());
+  const node = new AdminClient(`127.0.0.1:${port}`, new MsgpackValueCodec());
+  t.teardown(() => node.close());
+  t.like(await node.marks({ action: 'take', backup: 'b', pauseMs: 0, slots: [] }, 30_000), { isEnabled: false });
 });

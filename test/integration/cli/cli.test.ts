@@ -162,7 +162,7 @@ test.serial('every command has --help with an example and the exit codes', async
     'init',
     'node',
   ];
-  const whole = (await new RunningCli(process.cwd(), []).finished).out;
+  const fullHelp = (await new RunningCli(process.cwd(), []).finished).out;
   const { code, out } = await new RunningCli(process.cwd(), ['put', '--help']).finished;
   t.is(code, 0);
   const { commands } = await wholeProgram(COMMANDS);
@@ -174,7 +174,7 @@ test.serial('every command has --help with an example and the exit codes', async
   };
   t.is(out, helpOf('put'));
   for (const name of names) {
-    t.regex(whole, new RegExp(`^  ${name} `, 'm'));
+    t.regex(fullHelp, new RegExp(`^  ${name} `, 'm'));
     const help = helpOf(name);
     t.regex(help, new RegExp(`\\$ npx fulcrum ${name}`));
     t.regex(help, /4 {2}outcome unknown/);

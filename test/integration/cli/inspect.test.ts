@@ -7,6 +7,11 @@ import { USERS_KEY } from '../../../src/core/permissions.js';
 import { connect } from '../../../src/index.js';
 import { until } from '../../until.js';
 import { RunningCli, workFolder } from './run-cli.js';
+import { NO_BALLOT } from '../../../src/core/register/ballot.js';
+import { emptyRecord } from '../../../src/core/register/register.js';
+import { State } from '../../../src/core/register/state.js';
+import { NO_VERSION } from '../../../src/core/register/version.js';
+import { startWire } from '../../adapters/transport-harness.js';
 
 interface Inspected {
   readonly verdict: string;
@@ -69,6 +74,19 @@ test.serial('inspect finds the replicas from one address, and needs the read per
   );
   t.regex((await run('shop/1', '--nodes', other.address)).err, /UNAUTHENTICATED/);
   t.is((await run('k'.repeat(2_000))).code, 2);
+});
+
+test.serial('inspect shows the lock of a transaction on a key that has no value yet', async (t) => {
+  const { admin, server } = await startWire();
+  t.teardown(() => server.stop());
+  const write = { value: Buffer.from('new'), encoding: 'bytes', expiresAt: 0 } as const;
+  const attempt = { ...NO_VERSION, slot: 0, generation: 0 };
+  const state = State.absent(0).with({ intent: { attempt, holdMs: 250, recoverAt: 0, stamp: NO_VERSION, write } });
+  admin.inspect = (_key, done) =>
+    done({ voters: ['n1'], learners: [], addresses: {}, record: { ...emptyRecord(NO_BALLOT), state } });
+  const { run, json } = await inspector(t, { FULCRUM_URL: `fulcrum://${server.address}` });
+  t.like(await json('key'), { replicas: [{ content: 'absent', lock: 'put' }] });
+  t.regex((await run('key')).out, /The copy on n1 is locked by a transaction \(put\)/);
 });
 
 test.serial('inspect asks for an upgrade if the node does not have the call', async (t) => {

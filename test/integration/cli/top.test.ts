@@ -9,8 +9,8 @@ import { RunningCli } from './run-cli.js';
 const DEADLINE_MS = 60_000;
 
 function linesOf(cli: RunningCli): ClusterLive[] {
-  const whole = cli.out.slice(0, cli.out.lastIndexOf('\n') + 1);
-  return whole
+  const completeLines = cli.out.slice(0, cli.out.lastIndexOf('\n') + 1);
+  return completeLines
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as ClusterLive);
@@ -96,12 +96,12 @@ test("the SDK's cluster watch follows a node through a failure and restart", asy
   await using cluster = await startCluster();
   const watch = await watchCluster({ cluster: cluster.file });
   t.teardown(() => watch.stop());
-  t.true(await waitUntil(() => watch.isWhole, DEADLINE_MS));
+  t.true(await waitUntil(() => watch.isComplete, DEADLINE_MS));
   t.like(watch.now(), { cluster: cluster.name, policy: { policy: 'PC/EC', epoch: 1, settled: true } });
   await cluster.kill('n2');
-  t.true(await waitUntil(() => !watch.isWhole, DEADLINE_MS));
+  t.true(await waitUntil(() => !watch.isComplete, DEADLINE_MS));
   await cluster.restart('n2');
-  t.true(await waitUntil(() => watch.isWhole, DEADLINE_MS));
+  t.true(await waitUntil(() => watch.isComplete, DEADLINE_MS));
 });
 
 test('top reports an error if there is no cluster', async (t) => {

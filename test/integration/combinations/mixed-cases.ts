@@ -1,5 +1,6 @@
 /** Cases that use several features at once on one client, or one key from several clients. */
 import { waitUntil } from '../../../cluster/processes/wait.js';
+import type { FulcrumError } from '../../../src/index.js';
 import type { Cases } from '../engines/cases.js';
 
 const PATIENT = { timeoutMs: 30_000 };
@@ -53,6 +54,38 @@ export const mixedCases: Cases = {
       range(12).map((at) => clients[at % 3]!.update('mixed/stock', add, { opId: `mixed-order-${at}` })),
     );
     t.is((await clients[0]!.get('mixed/stock')).value, 12);
+  },
+
+  'competing increments return each value once and stop at the bound': async (t, connect) => {
+    const clients = await Promise.all(range(3).map(() => connect(t, PATIENT)));
+    const outcomes = await Promise.all(
+      range(45).map((at) =>
+        clients[at % 3]!.increment('mixed/quota', 1, { max: 40 }).then(
+          ({ value }) => value - 1,
+          (error: unknown) => (error as FulcrumError).code,
+        ),
+      ),
+    );
+    t.deepEqual(
+      outcomes.filter((outcome) => typeof outcome === 'number').sort((a, b) => a - b),
+      range(40),
+    );
+    t.is(outcomes.filter((outcome) => outcome === 'CONDITION_FAILED').length, 5);
+  },
+
+  'clients that send the same increments at once get the same values': async (t, connect) => {
+    const clients = await Promise.all(range(2).map(() => connect(t, PATIENT)));
+    const [here, there] = await Promise.all(
+      clients.map((db) =>
+        Promise.all(range(10).map(async (at) => (await db.increment('mixed/sold', 1, { opId: `sale-${at}` })).value)),
+      ),
+    );
+    t.deepEqual(here, there);
+    t.deepEqual(
+      here!.toSorted((a, b) => a - b),
+      range(10).map((at) => at + 1),
+    );
+    t.is((await clients[0]!.get('mixed/sold')).value, 10);
   },
 
   'clients that send the same opIds to one key at once get the same versions': async (t, connect) => {

@@ -8,6 +8,7 @@ import { keyCalls } from '../engines/keys.js';
 import { rangeCalls } from '../engines/ranges.js';
 import { checkBulkCommands } from './bulk-commands.js';
 import { mixedCases } from './mixed-cases.js';
+import { transactionCases } from '../calls/transaction-cases.js';
 
 type Target = ConnectOptions & { readonly nodes: readonly string[] };
 
@@ -54,7 +55,15 @@ export function testCondition({ setUp, load, callers, hasCommands = true }: Cond
 
   // The commands run first, while the cluster holds only their keys.
   if (hasCommands) test.serial('the bulk commands transfer every key', (t) => checkBulkCommands(t, target.nodes));
-  const cases = { ...keyCalls, ...rangeCalls, ...collectionCalls, ...nativeCases, ...watchCases, ...mixedCases };
+  const cases = {
+    ...keyCalls,
+    ...rangeCalls,
+    ...collectionCalls,
+    ...nativeCases,
+    ...watchCases,
+    ...mixedCases,
+    ...transactionCases,
+  };
   for (const [title, run] of Object.entries(cases)) test.serial(title, (t) => run(t, open));
   test.serial('no call of the background load failed', (t) => void t.deepEqual(problems, []));
 }

@@ -24,8 +24,8 @@ function startBalance(t: ExecutionContext, ...args: readonly string[]): RunningC
 }
 
 function linesOf({ out }: { readonly out: string }): Line[] {
-  const whole = out.slice(0, out.lastIndexOf('\n') + 1).split('\n');
-  return whole.filter((line) => line !== '').map((line) => JSON.parse(line) as Line);
+  const completeLines = out.slice(0, out.lastIndexOf('\n') + 1).split('\n');
+  return completeLines.filter((line) => line !== '').map((line) => JSON.parse(line) as Line);
 }
 
 async function lineOf<E extends Line['event']>(cli: RunningCli, event: E): Promise<Extract<Line, { event: E }>> {

@@ -121,12 +121,12 @@ for (const victim of ['n1', 'n2', 'n3']) {
     await clients[0]!.flushdb();
 
     const checkLock = async (name: string, create: (redis: Redis) => Acquire): Promise<void> => {
-      let [holders, mostHolders] = [0, 0];
+      let [holders, maxHolders] = [0, 0];
       const work = clients.map(async (redis) => {
         const acquire = create(redis);
         for (let round = 0; round < ROUNDS; round += 1) {
           const release = await acquire();
-          mostHolders = Math.max(mostHolders, (holders += 1));
+          maxHolders = Math.max(maxHolders, (holders += 1));
           await redis.set(`${name}/count`, Number(await redis.get(`${name}/count`)) + 1);
           holders -= 1;
           await release();
@@ -134,7 +134,7 @@ for (const victim of ['n1', 'n2', 'n3']) {
         }
       });
       await Promise.all(work);
-      t.is(mostHolders, 1, name);
+      t.is(maxHolders, 1, name);
       t.is(await clients[0]!.get(`${name}/count`), `${CALLS}`, name);
     };
 

@@ -135,8 +135,8 @@ test.serial('ioredis receives keyspace notifications, and node-redis receives ca
 
 test.serial('concurrent INCRs through two Redis endpoints add up exactly while a node is killed', async (t) => {
   const cluster = await sharedCluster();
-  const doors = [await startRedisProcess(t, cluster), await startRedisProcess(t, cluster)];
-  const clients = Array.from({ length: 20 }, (_, index) => ioredis(t, doors[index % 2]!.port));
+  const endpoints = [await startRedisProcess(t, cluster), await startRedisProcess(t, cluster)];
+  const clients = Array.from({ length: 20 }, (_, index) => ioredis(t, endpoints[index % 2]!.port));
   const seen: number[] = [];
   const [each, keys] = [100, ['count/a', 'count/b', 'count/c']];
   let isKilled = false;
@@ -192,14 +192,14 @@ test.serial('a node serves the Redis protocol if the cluster file sets its redis
   const first = await randomPortRange(3);
   const [address, http, redis] = [0, 1, 2].map((index) => `127.0.0.1:${first + index}`);
   const nodes = [{ id: 'n1', address, http, redis }];
-  await writeFile(join(folder, 'cluster.json'), JSON.stringify({ name: 'door', nodes }));
+  await writeFile(join(folder, 'cluster.json'), JSON.stringify({ name: 'redis', nodes }));
   const node = new RunningCli(folder, ['node', '--id', 'n1']);
   t.teardown(() => node.child.kill('SIGKILL'));
   await node.waitForOutput(/The node's Redis endpoint is listening/);
   const client = ioredis(t, first + 2);
-  t.is(await client.set('own/door', 'open'), 'OK');
-  t.is(await client.get('own/door'), 'open');
-  t.is(await client.eval('return redis.call("GET", KEYS[1])', 1, 'own/door'), 'open');
+  t.is(await client.set('own/redis', 'open'), 'OK');
+  t.is(await client.get('own/redis'), 'open');
+  t.is(await client.eval('return redis.call("GET", KEYS[1])', 1, 'own/redis'), 'open');
   client.disconnect();
   node.child.kill('SIGTERM');
   t.is((await node.finished).code, 0);

@@ -57,7 +57,7 @@ test.serial('clients, admins and monitors connect over TLS using only the cluste
 
   const watch = await watchCluster({ cluster: cluster.file });
   t.teardown(() => watch.stop());
-  t.true(await waitUntil(() => watch.isWhole, WAIT_MS));
+  t.true(await waitUntil(() => watch.isComplete, WAIT_MS));
 });
 
 test.serial('a killed node rejoins a TLS cluster', async (t) => {

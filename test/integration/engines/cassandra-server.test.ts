@@ -84,6 +84,14 @@ withCassandra('a wrong datacenter is a permanent error that lists the datacenter
   t.regex(error.message, /mars.*datacenter1/);
 });
 
+withCassandra('a transaction is refused and writes nothing', async (t) => {
+  const db = await open(t, `cassandra://${APP}@${await node(t)}/shop`);
+  const expected = { code: 'INVALID_ARGUMENT', message: /Cassandra back end has no transactions/ };
+  await t.throwsAsync(db.atomic().put('atomic/a', 1).put('atomic/b', 1).commit(), expected);
+  await t.throwsAsync(db.snapshot(['atomic/a']), expected);
+  t.like(await db.get('atomic/a'), { found: false });
+});
+
 withCassandra('a TTL may end before or after January 2038', async (t) => {
   const db = await open(t, `cassandra://${APP}@${await node(t)}/shop`);
   const untilLimitMs = 2 ** 31 * 1_000 - Date.now();

@@ -41,7 +41,7 @@ export async function startCqlProxy(t: ExecutionContext, address: string, tls?: 
   return proxy;
 }
 
-function forward(from: Socket, to: Socket, change: (whole: Buffer) => Buffer): void {
+function forward(from: Socket, to: Socket, change: (frameBytes: Buffer) => Buffer): void {
   let pending = Buffer.alloc(0);
   from.on('error', () => to.destroy());
   from.on('close', () => to.end());
@@ -56,8 +56,8 @@ function forward(from: Socket, to: Socket, change: (whole: Buffer) => Buffer): v
   });
 }
 
-function streamOf(whole: Buffer): number {
-  return whole.readInt16BE(2);
+function streamOf(frameBytes: Buffer): number {
+  return frameBytes.readInt16BE(2);
 }
 
 const RESPONSE = 0x80;
@@ -69,10 +69,10 @@ function errorFrame(stream: number, { code, fields = {} }: NonNullable<CqlProxy[
     if (typeof value === 'number') return integer(value, BYTES[name] ?? 4);
     return typeof value === 'string' ? text(value) : Buffer.concat([integer(value.length, 2), ...value.map(text)]);
   });
-  const whole = frame(OPCODE.error, Buffer.concat([integer(code, 4), text('injected'), ...rest]));
-  whole[0]! |= RESPONSE;
-  whole.writeInt16BE(stream, 2);
-  return whole;
+  const frameBytes = frame(OPCODE.error, Buffer.concat([integer(code, 4), text('injected'), ...rest]));
+  frameBytes[0]! |= RESPONSE;
+  frameBytes.writeInt16BE(stream, 2);
+  return frameBytes;
 }
 
 function integer(value: number, bytes: number): Buffer {

@@ -104,3 +104,33 @@ test.serial('fulcrum version matches the versions that a node reports in members
   const { out } = await cliIn(await workFolder(t))('version', '--json');
   t.deepEqual(JSON.parse(out), { release, wireVersionMin: OLD, wireVersionMax: wireVersion });
 });
+
+test.serial('an upgraded cluster gets transactions from one command, which ends rollback', async (t) => {
+  t.timeout(300_000);
+  startAt(10);
+  await using cluster = await startCluster({ nodes: 1 });
+  const run = cliIn(await workFolder(t));
+  const cli = (...args: string[]) => run(...args, '--cluster', cluster.file);
+  t.regex((await cli('transactions', '--enable', '--yes')).err, /n1 uses wire version 10/);
+  startAt(NEW);
+  await cluster.restart('n1');
+  const client = await cluster.connect({ timeoutMs: 30_000 });
+  const commit = () => client.atomic().put('a', 'a'.repeat(2_000)).put('b', 2).commit();
+  t.regex((await cli('transactions', '--enable')).err, /ends rollback.*--yes/s);
+  await t.throwsAsync(commit, { code: 'UNAVAILABLE', message: /fulcrum transactions --enable/ });
+  t.regex((await cli('status')).out, /transactions are disabled/);
+  const { out } = await cli('transactions', '--enable', '--yes', '--json');
+  t.deepEqual(JSON.parse(out), { transactions: 'enabled', changed: true });
+  await commit();
+  t.like(JSON.parse((await cli('status', '--json')).out), { transactions: 'enabled' });
+
+  const store = join(dirname(cluster.file), 'n1', 'store');
+  const hasValueFiles = async () => (await readdir(store)).some((name) => name.endsWith('.val'));
+  t.true(await waitUntil(hasValueFiles, 60_000));
+  startAt(10);
+  await t.throwsAsync(cluster.restart('n1'), { message: /has transactions, which wire version 10 lacks/ });
+  t.true(await hasValueFiles());
+  startAt(NEW);
+  await cluster.restart('n1');
+  t.is((await client.get('b')).value, 2);
+});

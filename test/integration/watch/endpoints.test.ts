@@ -13,25 +13,33 @@ const WAIT_MS = 20_000;
 test.serial('`fulcrum watch` prints each change and a cursor to resume from', async (t) => {
   const cluster = await sharedCluster();
   await using db = await cluster.connect();
-  await db.put('doors/cli/0', 'there');
-  const first = new RunningCli('.', ['watch', 'doors/cli/', '--snapshot', '--cluster', cluster.file]);
+  await db.put('endpoints/cli/0', 'there');
+  const first = new RunningCli('.', ['watch', 'endpoints/cli/', '--snapshot', '--cluster', cluster.file]);
   t.teardown(() => first.child.kill('SIGKILL'));
   await first.waitForOutput(/there/);
-  await db.put('doors/cli/1', { price: 3 });
-  await db.delete('doors/cli/0');
+  await db.put('endpoints/cli/1', { price: 3 });
+  await db.delete('endpoints/cli/0');
   await first.waitForOutput(/"deleted":true/);
   await first.waitForOutput(/price/);
   first.child.kill('SIGINT');
   const { code, out, err } = await first.finished;
   t.is(code, 0);
-  t.true(out.includes('{"key":"doors/cli/1","value":{"price":3}}\n'));
+  t.true(out.includes('{"key":"endpoints/cli/1","value":{"price":3}}\n'));
   const [, cursor = ''] = /--cursor (\S+)/.exec(err) ?? [];
-  await db.put('doors/cli/2', 'meanwhile');
-  const later = new RunningCli('.', ['watch', 'doors/cli/', '--json', '--cursor', cursor, '--cluster', cluster.file]);
+  await db.put('endpoints/cli/2', 'meanwhile');
+  const later = new RunningCli('.', [
+    'watch',
+    'endpoints/cli/',
+    '--json',
+    '--cursor',
+    cursor,
+    '--cluster',
+    cluster.file,
+  ]);
   t.teardown(() => later.child.kill('SIGKILL'));
   await later.waitForOutput(/meanwhile/);
   const told = later.out.split('\n').find((line) => line.includes('meanwhile'))!;
-  t.like(JSON.parse(told), { key: 'doors/cli/2', value: 'meanwhile', snapshot: false });
+  t.like(JSON.parse(told), { key: 'endpoints/cli/2', value: 'meanwhile', snapshot: false });
 });
 
 test.serial('the gateway streams changes as server-sent events and resumes from Last-Event-ID', async (t) => {
@@ -40,7 +48,7 @@ test.serial('the gateway streams changes as server-sent events and resumes from 
   const { url } = await startGatewayProcess(t, cluster);
   const read = async (headers: Record<string, string>, until: string): Promise<string> => {
     const end = new AbortController();
-    const response = await fetch(`${url}/kv/doors/http/?watch&snapshot`, { headers, signal: end.signal });
+    const response = await fetch(`${url}/kv/endpoints/http/?watch&snapshot`, { headers, signal: end.signal });
     t.is(response.headers.get('content-type'), 'text/event-stream; charset=utf-8');
     let text = '';
     for await (const chunk of response.body!.pipeThrough(new TextDecoderStream())) {
@@ -50,12 +58,12 @@ test.serial('the gateway streams changes as server-sent events and resumes from 
     end.abort();
     return text;
   };
-  await db.put('doors/http/1', 'first');
+  await db.put('endpoints/http/1', 'first');
   const [, id = ''] = /id: (\S+)/.exec(await read({}, 'first"')) ?? [];
-  await db.put('doors/http/2', 'second');
+  await db.put('endpoints/http/2', 'second');
   const more = await read({ 'last-event-id': id }, 'second"');
-  t.true(more.includes('data: {"key":"doors/http/2","value":"second",'));
-  t.is((await fetch(`${url}/kv/doors/http/?watch&prefix=x`)).status, 400);
+  t.true(more.includes('data: {"key":"endpoints/http/2","value":"second",'));
+  t.is((await fetch(`${url}/kv/endpoints/http/?watch&prefix=x`)).status, 400);
 });
 
 test.serial('a plain gRPC client can watch the keys of a node', async (t) => {
@@ -74,15 +82,15 @@ test.serial('a plain gRPC client can watch the keys of a node', async (t) => {
   };
   const keysOf = (pages: readonly ChangePage[]): string[] =>
     pages.flatMap(({ changes }) => changes.map(({ key }) => key));
-  const pages = follow({ from: 'doors/grpc/', to: 'doors/grpc0' });
+  const pages = follow({ from: 'endpoints/grpc/', to: 'endpoints/grpc0' });
   t.true(await waitUntil(() => Promise.resolve(pages.length > 0), WAIT_MS));
-  await db.put('doors/grpc/1', 1, { level: 'ALL' });
-  await db.put('doors/elsewhere', 1, { level: 'ALL' });
-  await db.put('doors/grpc/2', 2, { level: 'ALL' });
+  await db.put('endpoints/grpc/1', 1, { level: 'ALL' });
+  await db.put('endpoints/elsewhere', 1, { level: 'ALL' });
+  await db.put('endpoints/grpc/2', 2, { level: 'ALL' });
   t.true(await waitUntil(() => Promise.resolve(keysOf(pages).length === 2), WAIT_MS));
-  t.deepEqual(keysOf(pages), ['doors/grpc/1', 'doors/grpc/2']);
+  t.deepEqual(keysOf(pages), ['endpoints/grpc/1', 'endpoints/grpc/2']);
   const [{ log, position } = { log: '', position: 0 }] = pages;
-  const again = follow({ from: 'doors/', log, position });
+  const again = follow({ from: 'endpoints/', log, position });
   t.true(await waitUntil(() => Promise.resolve(keysOf(again).length === 3), WAIT_MS));
 });
 
@@ -91,11 +99,48 @@ test.serial('a near cache with watch enabled invalidates a key that another clie
   await using other = await cluster.connect();
   await using db = await cluster.connect({ nearCache: { maxAgeMs: 600_000, watch: true } });
   const cache = db.nearCache!;
-  await other.put('doors/cache', 'old');
-  const reads = async (value: string): Promise<boolean> => (await cache.get('doors/cache')).value === value;
-  t.true(await waitUntil(async () => (await reads('old')) && cache.held('doors/cache') !== undefined, WAIT_MS));
-  await other.put('doors/cache', 'new');
+  await other.put('endpoints/cache', 'old');
+  const reads = async (value: string): Promise<boolean> => (await cache.get('endpoints/cache')).value === value;
+  t.true(await waitUntil(async () => (await reads('old')) && cache.held('endpoints/cache') !== undefined, WAIT_MS));
+  await other.put('endpoints/cache', 'new');
   t.true(await waitUntil(() => reads('new'), WAIT_MS));
-  await db.put('doors/cache', 'own');
-  t.like(await cache.get('doors/cache'), { value: 'own', source: 'cache' });
+  await db.put('endpoints/cache', 'own');
+  t.like(await cache.get('endpoints/cache'), { value: 'own', source: 'cache' });
+});
+
+test.serial('a plain gRPC watch cannot be resumed on another node', async (t) => {
+  const cluster = await sharedCluster();
+  const { path, requestSerialize, responseDeserialize } = KV_SERVICE['Watch']!;
+  const firstPage = (address: string, request: object) =>
+    new Promise<ChangePage>((resolve, reject) => {
+      const client = new GrpcClient(address, credentials.createInsecure());
+      const call = client.makeServerStreamRequest<object, unknown>(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        request,
+      );
+      call.on('data', resolve).on('error', reject);
+      t.teardown(() => client.close());
+      t.teardown(() => call.cancel());
+    });
+  const { log, position } = await firstPage(cluster.addresses[0]!, {});
+  await t.throwsAsync(firstPage(cluster.addresses[1]!, { log, position }), {
+    message: /NOT_FOUND.*gateway's event stream/,
+  });
+  t.like(await firstPage(cluster.addresses[0]!, { log, position }), { log, position });
+});
+
+test.serial('`fulcrum watch --key` omits the keys that only start with its key', async (t) => {
+  const cluster = await sharedCluster();
+  await using db = await cluster.connect();
+  await db.put('endpoints/one', 'first');
+  await db.put('endpoints/one/more', 'other');
+  const cli = new RunningCli('.', ['watch', '--key', 'endpoints/one', '--snapshot', '--cluster', cluster.file]);
+  t.teardown(() => cli.child.kill('SIGKILL'));
+  await cli.waitForOutput(/first/);
+  await db.put('endpoints/one/more', 'other');
+  await db.put('endpoints/one', 'second');
+  await cli.waitForOutput(/second/);
+  t.notRegex(cli.out, /other/);
 });

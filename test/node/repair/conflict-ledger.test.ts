@@ -48,6 +48,24 @@ test('the conflict ledger lists a discarded write from the majority side of a pa
   t.deepEqual([...new Set(texts(found))], ['majority']);
 });
 
+for (const policy of ['PA/EC', 'PA/EL'] as const) {
+  for (const level of ['ONE', 'QUORUM'] as const) {
+    test(`${policy} ${level}: a write that loses by 5 ms just before a partition heals is listed`, (t) => {
+      const cluster = new TestCluster({ policy });
+      const key = cluster.key();
+      cluster.network.isolate('n3');
+      cluster.timeline.advance(3_000);
+      for (const node of ['n1', 'n2', 'n3']) {
+        cluster.written(node, key, `from ${node}`, level);
+        cluster.timeline.advance(5);
+      }
+      cluster.network.reconnect('n3');
+      cluster.timeline.advance(30_000);
+      t.deepEqual([...new Set(texts(ledger(cluster)))], ['from n2']);
+    });
+  }
+}
+
 test('sequential writes may be reported as a possible conflict, but never as a certain one', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const key = cluster.key();

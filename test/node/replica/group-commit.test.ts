@@ -189,3 +189,15 @@ test('a key created and then overwritten in one commit is stored in its final st
   t.deepEqual(bench.batches, [['a@2']]);
   t.false(bench.store.writes[0]!.records[0]!.overwrites);
 });
+
+test('a lock in the same commit as a write does not hide the write from watchers', (t) => {
+  const bench = new Bench();
+  const steps = { a: [false, true], b: [true, false], c: [true, true] };
+  for (const [key, flags] of Object.entries(steps))
+    for (const keepsValue of flags) bench.commit.add({ ...promiseOf(key, ballotAt(1)), keepsValue });
+  bench.timeline.settle();
+  t.deepEqual(
+    bench.store.writes[0]!.records.map(({ keepsValue }) => keepsValue),
+    [false, false, true],
+  );
+});

@@ -4,6 +4,8 @@ import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Request } from '../../../src/core/request.js';
 import { ClientAdmission } from '../../../src/node/requests/client-admission.js';
 import { fc } from '../../property-testing.js';
+import { transactionOf } from '../../../src/core/register/transaction.js';
+import { slotRequest } from '../../adapters/wire/arbitrary-transactions.js';
 
 const GET: Request = {
   kind: 'get',
@@ -96,4 +98,13 @@ test('no client exceeds its rate limit and the client table stays bounded, for a
   fc.assert(property, { numRuns: 300 });
   t.is(remembered, 4);
   t.true(forgotten > 10, 'more clients were admitted than the table holds');
+});
+
+test('a transaction costs a request per key, and may have more keys than the burst', (t) => {
+  const admission = new ClientAdmission({ ratePerSecond: 100, burst: 5 });
+  const items = Array.from({ length: 100 }, (_, at) => ({ key: `k${at}`, expect: null, write: null }));
+  const request = slotRequest(transactionOf('snapshot', items));
+  t.is(admission.refusal('a', request, 0), undefined);
+  t.like(admission.refusal('a', GET, 0), { error: { code: 'THROTTLED', retryAfterMs: 960 } });
+  t.is(admission.refusal('a', request, 960), undefined);
 });

@@ -60,12 +60,10 @@ test('a replica does not forward to an older release', (t) => {
   t.is(cluster.written('n2', key, 'a').receipt.coordinator, 'n2');
 });
 
-test('a distant primary receives only the writes to contended keys', (t) => {
+test('a distant primary coordinates the writes to an idle key', (t) => {
   const [cluster, key] = ownedKey();
   cluster.network.delayMs = ({ from, to }) => ([from, to].includes('n1') ? 40 : 1);
   cluster.timeline.advance(30_000);
-  for (const value of ['a', 'b']) t.is(cluster.written('n2', key, value).receipt.coordinator, 'n2');
-  cluster.written('n1', key, 'c', 'ALL');
   t.is(cluster.written('n2', key, 'd').receipt.coordinator, 'n1');
 });
 

@@ -23,7 +23,7 @@ import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/regi
 import type { MembershipConfig } from '../../../src/core/members/membership-config.js';
 import { MEMBERSHIP_KEY } from '../../../src/core/ring.js';
 import type { PolicyState } from '../../../src/core/policy.js';
-import { isRangeRequest, type PageReply, type Reply, type Request } from '../../../src/core/request.js';
+import { isRangeRequest, isTransaction, type PageReply, type Reply, type Request } from '../../../src/core/request.js';
 import { sameState, type State } from '../../../src/core/register/state.js';
 import type { Version } from '../../../src/core/register/version.js';
 import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';
@@ -189,6 +189,11 @@ export class InvariantChecker implements Observer {
   }
 
   answered(node: string, request: Request, reply: Reply): void {
+    // These checks concern one key's version, which a transaction's reply does not have.
+    if (!isTransaction(request)) this.#answered(node, request, reply);
+  }
+
+  #answered(node: string, request: Request, reply: Reply): void {
     if (reply.kind === 'page') return this.#answeredPage(node, reply);
     if (reply.kind === 'keys' || isRangeRequest(request)) return;
     const coordinator = reply.receipt?.coordinator ?? node;

@@ -20,12 +20,12 @@ export function reportFailure(plan: Plan, violation: Violation, flags: readonly 
 }
 
 /**
- * Runs a simulation and prints its event log. A failing one is minimized first, unless `whole` is set. Returns true if
+ * Runs a simulation and prints its event log. A failing one is minimized first, unless `fullHistory` is set. Returns true if
  * all invariants held.
  */
-export function replay(plan: Plan, flags: readonly string[], whole: boolean, print: Print): boolean {
+export function replay(plan: Plan, flags: readonly string[], fullHistory: boolean, print: Print): boolean {
   const { violation } = runPlan(plan);
-  if (violation === undefined || whole) {
+  if (violation === undefined || fullHistory) {
     print(describePlan(plan));
     printTranscript(plan, print);
   } else reportFailure(plan, violation, flags, print);

@@ -13,6 +13,7 @@ import type {
 import type { Observer } from '../checkers/observer.js';
 import type { Prng } from '../plan/prng.js';
 import type { Host, Scheduler } from './scheduler.js';
+import { isStep } from '../../../src/core/register/operation.js';
 
 export interface NetworkOptions {
   /** The mean one-way delay of a frame. */
@@ -31,6 +32,8 @@ export interface NetworkOptions {
   byKey: boolean;
   /** The wire version that links report, which selects the repair and rebalance messages. Default: the newest. */
   wireVersion?: number;
+  /** Nodes whose links report wire version 10. */
+  olderNodes?: readonly string[];
 }
 
 /** Transforms frames in transit: either passes them through, or encodes and decodes them. */
@@ -50,7 +53,7 @@ export interface NetworkEndpoint {
   readonly peers: Set<string>;
 }
 
-type FrameName = RequestFrame['kind'] | 'heartbeat' | 'reply';
+type FrameName = RequestFrame['kind'] | 'heartbeat' | 'reply' | 'lock' | 'release';
 
 interface Link {
   readonly from: NetworkEndpoint;
@@ -59,12 +62,14 @@ interface Link {
   lastArrivalMs: { out: number; back: number };
 }
 
-/** Maps each batched message type to its single-key equivalent, so that a fault that blocks the latter blocks both. */
+/** Maps a special kind of frame to its general kind, so that a fault that blocks the latter blocks both. */
 const CUT_AS: { readonly [kind in FrameName]?: FrameName } = {
   ownerWrite: 'accept',
   create: 'accept',
   write: 'accept',
   compare: 'read',
+  lock: 'forward',
+  release: 'forward',
 };
 
 const REDIAL_MS = 80;
@@ -110,7 +115,10 @@ export class SimNetwork {
         for (const peer of to) this.#send(node, peer, frame);
       },
       queuedBytes: () => 0,
-      wireVersion: () => this.options.wireVersion ?? WIRE_VERSION_MAX,
+      wireVersion: (peer) =>
+        this.options.olderNodes?.some((id) => id === node || id === peer)
+          ? 10
+          : (this.options.wireVersion ?? WIRE_VERSION_MAX),
       reset: (peer) => {
         this.#drop(node, peer, 'reset', true);
       },
@@ -187,7 +195,7 @@ export class SimNetwork {
     this.observer.requested(node, peer, frame);
     const position = link.from.receiver!.position();
     const lostWithLink = this.random.chance(this.options.lostWithLink);
-    this.#travel(link, 'out', frame.kind, () => {
+    this.#travel(link, 'out', nameOf(frame), () => {
       if (!link.up && lostWithLink) return;
       const epoch = link.to.epoch();
       const answer = (reply: ReplyFrame): void => {
@@ -209,7 +217,8 @@ export class SimNetwork {
   #travel(link: Link, direction: 'out' | 'back', kind: FrameName, arrive: () => void): void {
     const [from, to] = direction === 'out' ? [link.from, link.to] : [link.to, link.from];
     const name = path(from.process.node, to.process.node);
-    const stall = this.#cut.get(name) ?? this.#cut.get(`${CUT_AS[kind] ?? kind} ${name}`);
+    const general = CUT_AS[kind] ?? kind;
+    const stall = this.#cut.get(name) ?? this.#cut.get(`${general} ${name}`) ?? this.#cut.get(`${kind} ${name}`);
     if (stall === false || this.random.chance(this.options.drop)) return;
     if (stall === true) {
       this.#stalled.push({ link, path: name, send: () => this.scheduler.after(0, to.host, arrive) });
@@ -217,7 +226,7 @@ export class SimNetwork {
     }
     // Duplicate only idempotent messages (docs/protocol.md rules 4, 5 and 9). The others rely on the real transport's
     // at-most-once delivery.
-    const copies = kind !== 'forward' && this.random.chance(this.options.duplicate) ? 2 : 1;
+    const copies = general !== 'forward' && this.random.chance(this.options.duplicate) ? 2 : 1;
     for (let copy = 0; copy < copies; copy += 1) {
       const { nowMs } = this.scheduler;
       let delay = this.random.around(this.options.delayMs);
@@ -269,6 +278,14 @@ export class SimNetwork {
     this.#links.set(path(node, to), { from, to: peer, up: true, lastArrivalMs: { out: 0, back: 0 } });
     from.receiver.up(endOf(peer));
   }
+}
+
+/** A frame that forwards steps of transactions is named after the first one. */
+function nameOf(frame: RequestFrame | Heartbeat): FrameName {
+  if (frame.kind === 'forward')
+    for (const request of frame.messages)
+      if (request.kind === 'mutate' && isStep(request.operation.mutation)) return request.operation.mutation.kind;
+  return frame.kind;
 }
 
 function endOf({ process, receiver }: NetworkEndpoint): LinkEnd {

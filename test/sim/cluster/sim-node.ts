@@ -1,7 +1,7 @@
 /** A simulated machine that runs a real node. Its disk and clock persist across process restarts. */
 import type { RefusedChange } from '../../../src/ports/admin.js';
 import type { Ballot, Micros } from '../../../src/core/register/ballot.js';
-import type { Layout, MemberChange } from '../../../src/core/members/rebalance-plan.js';
+import type { Layout, ConfigChange } from '../../../src/core/members/rebalance-plan.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { Policy, PolicyState } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
@@ -246,6 +246,11 @@ export class SimNode {
     else answered(seen);
   }
 
+  /** Runs a request as the node itself, which may write reserved keys and send the steps of a transaction. */
+  executeInternal(request: Request, done: (reply: Reply) => void): void {
+    this.#process?.node?.own.execute(request, done);
+  }
+
   /** Tries to purge the key's tombstone. `done` is never called if the node is down. */
   collect(key: string, done: (collected: boolean) => void): void {
     this.#process?.node?.collect(key, done);
@@ -270,7 +275,7 @@ export class SimNode {
     return node === undefined ? this.#lastMembershipView : { epoch: node.epochs.config, layout: node.layout };
   }
 
-  changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
+  changeMembers(change: ConfigChange, done: (refused: RefusedChange | undefined) => void): void {
     const process = this.#process;
     if (process?.node === undefined) return;
     process.openChanges += 1;

@@ -77,8 +77,7 @@ export class SimRecords {
       forgetExpiries: (expiries, done) =>
         change(() => {
           for (const { key, expiresAt } of expiries) {
-            if (this.#records.get(key)?.state?.expiresAt !== expiresAt)
-              this.#expiries.delete(expiryName(key, expiresAt));
+            if (this.#records.get(key)?.state?.sweepAt !== expiresAt) this.#expiries.delete(expiryName(key, expiresAt));
           }
         }, done),
       close: () => Promise.resolve(),
@@ -112,7 +111,7 @@ export class SimRecords {
         continue;
       }
       this.#records.set(key, record);
-      const expiresAt = record.state?.expiresAt ?? 0;
+      const expiresAt = record.state?.sweepAt ?? 0;
       if (expiresAt > 0) this.#expiries.set(expiryName(key, expiresAt), { key, expiresAt });
     }
   }

@@ -18,6 +18,9 @@ async function checkListings(t: ExecutionContext, db: Client): Promise<void> {
   t.deepEqual(keysOf(await all(db.scan())), VISIBLE);
   t.deepEqual(keysOf(await all(db.scan({ reverse: true, limit: 3 }))), VISIBLE.toReversed());
   t.deepEqual((await all(db.listKeys({ pageSize: 1 }))).flat(), VISIBLE);
+  t.deepEqual(await all(db.scanKeys()), VISIBLE);
+  t.deepEqual((await db.pageKeys({ limit: 2 })).keys, VISIBLE.slice(0, 2));
+  t.is(await db.count(), VISIBLE.length);
   for (const offset of [0, 1, 2, 3]) {
     t.deepEqual(keysOf((await db.page({ offset, limit: 2 })).items), VISIBLE.slice(offset, offset + 2));
   }

@@ -7,6 +7,7 @@ import { checkBallotsAfterClockRollback, checkBallotsAcrossProcesses } from '../
 import { runPlan } from '../run-plan.js';
 import { expectedOf, runScenario } from '../scenarios/scenario.js';
 import { SCENARIOS } from '../scenarios/scenarios.js';
+import { ENABLING_CHECKS } from '../enabling/enabling-checks.js';
 
 export interface Caught {
   /** The scripted scenarios that failed, and therefore detected the planted bug. */
@@ -30,6 +31,7 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: S
   const directed = SCENARIOS.filter(({ name, text }) => isAsked(name) && fails(text)).map(({ name }) => name);
   if (isAsked('D10') && (checkBallotsAcrossProcesses() ?? checkBallotsAfterClockRollback()) !== undefined)
     directed.push('D10');
+  if (isAsked('enabling') && failsEnabling()) directed.push('enabling');
   // The time limit applies only to the random runs, because the scripted scenarios could use it up on a busy machine.
   const started = performance.now();
   const seconds = (): number => (performance.now() - started) / 1_000;
@@ -48,6 +50,15 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: S
 function fails(text: string): boolean {
   try {
     return runScenario(text) !== expectedOf(text);
+  } catch {
+    return true;
+  }
+}
+
+function failsEnabling(): boolean {
+  try {
+    for (const check of Object.values(ENABLING_CHECKS)) check(1);
+    return false;
   } catch {
     return true;
   }

@@ -6,6 +6,7 @@ import { patchesOf, plant } from './mutant.js';
 import { PLANTED_BUGS, RARE_BUGS } from './planted-bugs.js';
 import { runMutant } from './run-mutant.js';
 import { SCAN_MUTANTS } from './scan-mutants.js';
+import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 
 /**
  * Maps planted bugs to the scenario that must catch each one. `npm run sim:mutants` also covers the bugs not listed
@@ -24,9 +25,12 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'write order: an owner write under an old ballot': 'D31',
   'write order: an old value under a current ballot': 'D32',
   'write order: a new value under a backdated ballot': 'unexpected write',
+  'a transaction run before transactions are enabled': 'enabling',
+  'an empty disk taken for a new cluster': 'enabling',
+  'transactions disabled by an accepted loss': 'enabling',
   'promise not synced': 'promise',
-  'maxOpTime left out when adopting an LWW state': 'blind floor',
-  'maxOpTime left out of the floor': 'operations forgotten',
+  'maxOpTime left out when adopting an LWW state': 'retry after an LWW overwrite',
+  'maxOpTime left out of the floor': 'resent write after a purge',
   'owner path with the node but not its incarnation': 'incarnation',
   'reused incarnation: ballots compared without it': 'D10',
   'reused incarnation: not renewed when the clock moves backwards': 'D10',
@@ -43,12 +47,12 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'every operation of a batch applied to the initial state': 'batch',
   'tombstones purged without raising the ballot floor': 'D3',
   'startup catch-up (rule 2d) skipped': 'D17',
-  'repair by a node that does not vote': 'repair in doubt',
-  'a policy written before the startup WAL check': 'policy while asking',
+  'repair by a node that does not vote': 'repair after possible data loss',
+  'a policy written before the startup WAL check': 'policy during startup',
   'startup WAL check waits for only a majority': 'D18',
   'acknowledgements from before a restart accepted': 'D19',
   'a WAL shorter than its reported position is trusted': 'D29',
-  'a WAL position reported before it is durable': 'told position',
+  'a WAL position reported before it is durable': 'reported WAL position',
   'the learner votes early': 'D8',
   'the epoch not checked': 'D30',
   'a membership configuration used before it is durable': 'D8',
@@ -89,6 +93,7 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a range read that ignores epochs': 'range from an old epoch',
   'a step that replaces several replicas of a key': 'zone adoption',
   'a migration to zones that ends after its first step': 'zone adoption',
+  ...Object.fromEntries(TRANSACTION_MUTANTS.map(({ name, scenario }) => [name, scenario])),
 };
 
 test('every bug that the simulation must detect has a code patch that plants it', (t) => {
@@ -128,8 +133,12 @@ test('every scripted scenario passes without a planted bug', async (t) => {
 /** Two scenarios detect a node that accepts messages from an outdated membership: D30 for reads and D20 for writes. */
 const CAUGHT = [...Object.entries(BY_DIRECTED_SCENARIO), ['the epoch not checked', 'D20'] as const];
 
-test('each membership scenario (D8 and D17 to D30) has a planted bug', (t) => {
-  const scenarios = ['D8', ...Array.from({ length: 14 }, (_, index) => `D${17 + index}`)];
+test('each membership scenario (D8 and D17 to D30) and transaction scenario (S1 to S11) has a planted bug', (t) => {
+  const scenarios = [
+    'D8',
+    ...Array.from({ length: 14 }, (_, index) => `D${17 + index}`),
+    ...Array.from({ length: 11 }, (_, index) => `S${1 + index}`),
+  ];
   t.deepEqual(
     scenarios.filter((one) => !CAUGHT.some(([, scenario]) => scenario === one)),
     [],

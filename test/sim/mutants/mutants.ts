@@ -1,4 +1,5 @@
 /** All mutants: patches to the compiled code that each violate a rule of docs/protocol.md. */
+import { ENABLING_MUTANTS } from './enabling-mutants.js';
 import { FIRST_WRITE_MUTANTS } from './first-write-mutants.js';
 import { LOG_MUTANTS } from './log-mutants.js';
 import { MEMBER_MUTANTS } from './member-mutants.js';
@@ -7,6 +8,7 @@ import { PATH_MUTANTS } from './path-mutants.js';
 import { SCAN_MUTANTS } from './scan-mutants.js';
 import { MAINTENANCE_MUTANTS } from './maintenance-mutants.js';
 import { ZONE_MUTANTS } from './zone-mutants.js';
+import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 
 const REPLICA_MUTANTS: readonly Mutant[] = [
   {
@@ -139,7 +141,9 @@ export const MUTANTS: readonly Mutant[] = [
   ...MAINTENANCE_MUTANTS,
   ...MEMBER_MUTANTS,
   ...FIRST_WRITE_MUTANTS,
+  ...ENABLING_MUTANTS,
   ...LOG_MUTANTS,
   ...SCAN_MUTANTS,
   ...ZONE_MUTANTS,
+  ...TRANSACTION_MUTANTS,
 ];

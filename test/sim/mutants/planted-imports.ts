@@ -1,9 +1,10 @@
 /**
  * Module loader hooks (`node:module`). Importing a URL that ends in `?planted=NAME` loads a separate copy of the module
- * and its relative imports with that bug applied. One process can therefore run both original and mutated code.
+ * with that bug applied. Only the patched modules and their importers are copied; all bugs share the other modules.
  */
 import { MUTANTS } from './mutants.js';
 import { patchesOf, plant } from './mutant.js';
+import { importersFrom, withImporters } from './importers.js';
 
 interface Resolved {
   readonly url: string;
@@ -13,7 +14,17 @@ interface Loaded {
   readonly source?: string | Uint8Array;
 }
 
-/** Returns the URL that loads `module` with the named bug, or as a separate unpatched copy if `name` is undefined. */
+const IMPORTERS = importersFrom(new URL('./detect-mutant.js', import.meta.url));
+
+/** The URLs of the modules that each bug needs its own copy of. */
+const COPIED = new Map(
+  MUTANTS.map((mutant) => {
+    const patched = patchesOf(mutant).map(({ file }) => new URL(`../../../src/${file}.js`, import.meta.url).href);
+    return [mutant.name, withImporters(patched, IMPORTERS)];
+  }),
+);
+
+/** Returns the URL that loads `module` with the named bug, or without any if `name` is undefined. */
 export function plantedUrl(module: URL, name: string | undefined): string {
   return `${module.href}?planted=${encodeURIComponent(name ?? '')}`;
 }
@@ -25,8 +36,8 @@ export async function resolve<Context extends { readonly parentURL?: string }>(
 ): Promise<Resolved> {
   const resolved = await next(specifier, context);
   const [, planted] = (context.parentURL ?? '').split('?planted=');
-  const isOurs = specifier.startsWith('.') && resolved.url.startsWith('file:');
-  return planted === undefined || !isOurs ? resolved : { ...resolved, url: `${resolved.url}?planted=${planted}` };
+  const isCopied = planted !== undefined && COPIED.get(decodeURIComponent(planted))?.has(resolved.url) === true;
+  return isCopied ? { ...resolved, url: `${resolved.url}?planted=${planted}` } : resolved;
 }
 
 /** Loads a module and applies the mutant's patches. Throws if a patch does not match. */

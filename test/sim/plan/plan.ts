@@ -97,6 +97,8 @@ export interface Plan {
   readonly keys: readonly string[];
   /** Runs scans alongside the workload. */
   readonly scan?: ScanPlan | undefined;
+  /** Makes the clients run transactions on these keys, using this many slots. */
+  readonly transactions?: { readonly keys: readonly string[]; readonly slots: number };
   readonly clients: readonly { readonly name: string; readonly operations: number }[];
   readonly workload: Workload;
   readonly scheduler: { readonly kind: 'timing' } | { readonly kind: 'micro-step'; readonly hurry: number };

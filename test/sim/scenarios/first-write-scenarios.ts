@@ -10,7 +10,7 @@ export const FIRST_WRITE_SCENARIOS: readonly DirectedScenario[] = [
       cut prepare:n2>n1 accept:n2>n1 repair:n1>n2 repair:n1>n3 repair:n2>n1 repair:n3>n1
       a: put x 1 if absent via n2           => ok linearizable
       b: put x 2 if absent via n1           => OUTCOME_UNKNOWN (unknown)
-      mend
+      heal
       r: get x at ALL via n1                => 1 linearizable
     `,
   },
@@ -62,7 +62,7 @@ export const FIRST_WRITE_SCENARIOS: readonly DirectedScenario[] = [
       cut prepare:n1>n2 prepare:n1>n3
       a: put x 1 within 90ms via n1         => waiting
       m: remove n4 via n2                   => taken on
-      mend accept:n1>n2 accept:n1>n3
+      heal accept:n1>n2 accept:n1>n3
       run 10ms
       disks                                 => n1 none, n2 none, n3 none
     `,

@@ -6,7 +6,7 @@ import type { DirectedScenario } from './directed-scenario.js';
 
 export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
   {
-    name: 'done and dead',
+    name: 'crash during handover',
     title: 'an outgoing replica keeps voting if another replica crashes after reporting that it is ready',
     text: `
       nodes 4
@@ -16,7 +16,7 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
       run 3s                                                  # n2 has reported that it is ready
       crash n2
       run 100ms
-      mend
+      heal
       run 9s
       r: get x via n1                       => 0 linearizable
       start n2
@@ -42,7 +42,7 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
       run 500ms
       r                                     => 2 linearizable
       b                                     => ok linearizable
-      mend
+      heal
       start n2
       run 9s
       members                               => n1 voting, n2 voting, n4 voting
@@ -63,7 +63,7 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
       b: put x 2 at ALL via n1              => waiting
       run 220ms
       a                                     => UNAVAILABLE
-      mend
+      heal
       run 2s
       b                                     => ok linearizable
       r: get x at ALL via n4                => 2 linearizable
@@ -76,7 +76,7 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
       nodes 4
       cut prepare:n3>n1                                       # n3 will own x
       z: put x 0 at ALL via n3              => ok linearizable
-      mend
+      heal
       run 200ms
       copy-disk n3
       cut accept:n3>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
@@ -84,7 +84,7 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n3                     => ok linearizable # n1 has the write but not n3's new WAL position
       crash n3
       old-disk n3 unnoticed
-      mend
+      heal
       m: remove n3 via n1                   => taken on
       run until epoch 4
       cut repair:n4>n1 repair:n4>n2                           # n4 cannot finish catching up

@@ -9,13 +9,13 @@ function repeated(count: number, line: string): string {
 export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'evicted writes',
-    title: 'owner writes that left the window succeed once a later write that builds on them is chosen',
+    title: 'owner writes evicted from the deduplication window succeed once a write that builds on them is chosen',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut accept:n1>n2 accept:n1>n3
       ${repeated(100, 'a$: put x $ within 4s minted +$us meanwhile via n1')}
       run 50ms
-      mend
+      heal
       run 2s
       ${repeated(100, 'a$ => ok linearizable replayed')}
       r: get x at ALL via n2                => 100 linearizable
@@ -30,7 +30,7 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
       cut n1>n2 n1>n3 n2>n1
       ${repeated(50, 'a$: put x $ within 4s minted +$us meanwhile via n1')}
       c: put x 999 via n2                   => ok linearizable
-      mend
+      heal
       p: get x at ALL via n2                => 999 linearizable
       ${repeated(50, 'b$: put x 100$ within 4s minted +$us meanwhile via n1')}
       run 2s
@@ -60,7 +60,7 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
       cut n1>n2 n1>n3 n2>n1
       a: put x 1 within 4s via n1           => waiting
       ${repeated(3, 'c$: put x 10$ via n2 => ok linearizable')}
-      mend
+      heal
       run 2s
       a                                     => ok linearizable
       r: get x at ALL via n2                => 1 linearizable
@@ -74,12 +74,12 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
       cut accept:n1>n2 accept:n1>n3
       a: put x 1 if z within 90ms via n1    => waiting        # accepted at n1 alone
       run 200ms
-      mend
+      heal
       hold accept:n1>n2 accept:n1>n3
       r: get x via n1                       => waiting        # the repair with a is delayed
       cut prepare:n2>n1 accept:n2>n1
       c: put x 2 if z via n2                => ok linearizable
-      mend
+      heal
       run 100ms
       r                                     => 2 linearizable
     `,

@@ -3,7 +3,7 @@ import type { DirectedScenario } from './directed-scenario.js';
 
 export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
   {
-    name: 'two lost',
+    name: 'two of three lost',
     title: 'after two of three disks are lost, the survivor serves requests only once an operator accepts the loss',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
@@ -12,7 +12,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
       crash n2 n3
       empty-disk n2
       empty-disk n3
-      mend
+      heal
       start n2 n3
       run 3s
       members                               => n1 voting, n2 in doubt, n3 in doubt
@@ -40,7 +40,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
       empty-disk n3
       empty-disk n4
       empty-disk n5
-      mend
+      heal
       start n3 n4 n5
       run 3s
       members                               => n1 voting, n2 voting, n3 in doubt, n4 in doubt, n5 in doubt
@@ -73,7 +73,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'all in doubt',
+    name: 'possible loss on every node',
     title: 'if every node may have lost data, the node that is not declared lost becomes authoritative',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
@@ -98,7 +98,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'not lost',
+    name: 'lost nodes return',
     title: 'nodes declared lost that return intact catch up and keep the writes that only they hold',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
@@ -112,14 +112,14 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
       run 6s
       n: accept-loss n2,n3 via n1           => taken on
       r: get x via n1                       => 0 linearizable # accepting a loss risks this stale read
-      mend
+      heal
       run 5s
       members                               => n1 voting, n2 voting, n3 voting
       s: get x at ALL via n1                => 1 linearizable
     `,
   },
   {
-    name: 'dead for good',
+    name: 'permanently dead nodes',
     title: 'permanently dead nodes can be removed once their loss is accepted',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable

@@ -9,7 +9,7 @@ const COLLECTED_AT_TWO = `
       hold reply:n3>n1
       k: collect x via n1                   => waiting        # n3 has agreed, n1 does not know yet
       cut repair:n1>n3
-      mend reply:n3>n1
+      heal reply:n3>n1
       run 60ms
       disks                                 => n1 none, n2 none, n3 absent`;
 
@@ -24,7 +24,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       c: put x 2 if absent minted -1300ms via n2 => TOO_OLD    # below the ballot floor of n1 and n2
       e: put x 3 if absent minted -850ms via n2 => ok linearizable
       clock n2 +1300ms
-      mend
+      heal
       run 1500ms
       r: get x via n3                       => 3 linearizable
     `,
@@ -48,7 +48,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       b: put x 3 if absent minted -2200ms via n2 => TOO_OLD
       clock n2 +2200ms
       c: put x 4 if absent via n2           => ok linearizable
-      mend
+      heal
       run 100ms
       a again via n1                        => TOO_OLD
       r: get x via n3                       => 4 linearizable
@@ -63,13 +63,13 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       cut n1>n2 n2>n1 n1>n3 n3>n1 n4>n2 n2>n4 n4>n3 n3>n4 n5>n2 n2>n5 n5>n3 n3>n5
       run 1500ms
       w: put x 1 via n1                     => ok eventual    # n4 and n5 store hints for n2 and n3
-      mend n1>n2 n2>n1 n1>n3 n3>n1
+      heal n1>n2 n2>n1 n1>n3 n3>n1
       run 3s
       r: get x at ALL via n2                => 1 quorum
       d: delete x at ALL via n2             => ok quorum
       run 300ms
       k: collect x via n1                   => collected
-      mend
+      heal
       run 5s
       s: get x via n3                       => absent linearizable
       t: get x via n1                       => absent linearizable
@@ -88,7 +88,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       p: put x 2 via n3                     => waiting        # leaves a promise at n1 and n2
       crash n3
       working-disk n3
-      mend
+      heal
       run 1s
       z again via n2                        => TOO_OLD
       r: get x via n1                       => absent linearizable
@@ -113,19 +113,19 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       hold reply:n3>n1
       k: collect x via n1                   => waiting
       cut repair:n1>n3
-      mend reply:n3>n1
+      heal reply:n3>n1
       run 60ms
-      mend accept:n2>n3
+      heal accept:n2>n3
       run 100ms
       disks                                 => n1 none, n2 none, n3 2
-      mend
+      heal
       run 25s
       disks                                 => n1 2, n2 2, n3 2, one ballot
       r: get x via n2                       => 2 linearizable
     `,
   },
   {
-    name: 'operations forgotten',
+    name: 'resent write after a purge',
     title:
       'a resent fast-path write is rejected after its key is purged, although its timestamp is later than its ballot',
     text: `
@@ -140,7 +140,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'promises forgotten',
+    name: 'purge of a promise',
     title: 'a record that holds only a Paxos promise is not purged if one replica has no record',
     text: `
       stuck-disk n3
@@ -148,7 +148,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       p: put x 1 via n3                     => waiting
       crash n3
       working-disk n3
-      mend
+      heal
       start n3
       run 1s
       k: collect x via n1                   => kept           # n3 has no record of x
@@ -156,7 +156,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'too young',
+    name: 'tombstone grace period',
     title: 'a tombstone is kept during its grace period or while any replica lacks it',
     text: `
       z: put x 1 at ALL via n1              => ok linearizable
@@ -166,7 +166,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       k: collect x via n1                   => waiting        # n3 does not answer
       run 6s
       k                                     => kept
-      mend
+      heal
       run 3s
       e: delete x at ALL via n1             => ok linearizable
       l: collect x via n1                   => kept
@@ -181,7 +181,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       cut accept:n3>n1 accept:n3>n2
       w: put x 1 at ONE via n3              => ok eventual    # durable at n3 alone
       run 100ms
-      mend
+      heal
       k: change PC/EC via n1                => settling
       run 2s
       k                                     => done
@@ -190,14 +190,14 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'weaker',
+    name: 'weaker policy',
     title: 'a weaker policy takes effect immediately, and a partitioned node adopts it on reconnecting',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut n1>n3 n3>n1 n2>n3 n3>n2
       run 1200ms
       k: change PA/EC via n1                => done
-      mend
+      heal
       run 2s
       r: get x via n3                       => 0 linearizable # n1 rejects the old epoch and sends n3 the policy
       cut n1>n3 n3>n1 n2>n3 n3>n2
@@ -206,7 +206,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'policy while asking',
+    name: 'policy during startup',
     title: 'a starting node adopts the policy of its peers but persists it only after becoming a voter',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
@@ -217,7 +217,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
       start n3 meanwhile
       run 1s
       members                               => n1 voting, n2 voting, n3 asking
-      mend
+      heal
       run 2s
       crash n1 n2 n3
       start n3

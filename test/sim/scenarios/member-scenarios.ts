@@ -19,7 +19,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
     text: `${WRITTEN_AT_TWO}
       empty-disk n3
       crash n1
-      mend
+      heal
       start n3
       run 5s
       members                               => n1 down, n2 voting, n3 in doubt
@@ -37,7 +37,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
     text: `${WRITTEN_AT_TWO}
       old-disk n3
       crash n1
-      mend
+      heal
       start n3
       run 5s
       members                               => n1 down, n2 voting, n3 in doubt
@@ -50,7 +50,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'repair in doubt',
+    name: 'repair after possible data loss',
     title: 'a node restored from an old disk copy runs no repair, which could commit its stale value',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
@@ -63,7 +63,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       run 5s
       crash n1
       old-disk n3
-      mend
+      heal
       start n3
       run 5s
       members                               => n1 down, n2 voting, n3 in doubt
@@ -84,7 +84,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n1                     => ok linearizable # n3 has the write but not n1's new WAL position
       crash n1
       old-disk n1 unnoticed
-      mend
+      heal
       cut repair:n3>n2 repair:n2>n3
       start n1
       run 1s
@@ -106,10 +106,10 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       crash n3
       old-disk n3 unnoticed
       cut n1>n2 n2>n1 n1>n3 n3>n1
-      mend repair:n3>n2 repair:n2>n3
+      heal repair:n3>n2 repair:n2>n3
       start n3
       r: get x within 400ms via n2          => UNAVAILABLE
-      mend
+      heal
       run 9s
       members                               => n1 voting, n2 voting, n3 voting
       crash n1
@@ -130,19 +130,19 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 if z via n2                => waiting        # n4 and n5 promise, but n5's reply is delayed
       crash n5
       old-disk n5 unnoticed                                   # loses the promise before any peer sees it
-      mend heartbeat:n5>n1 heartbeat:n5>n3 heartbeat:n5>n4
+      heal heartbeat:n5>n1 heartbeat:n5>n3 heartbeat:n5>n4
       start n5 meanwhile
       run 450ms
       members                               => n1 voting, n2 voting, n3 voting, n4 voting, n5 voting
       b: put x 2 if z via n1                => ok linearizable # accepted by n1, n3 and n5
-      mend
+      heal
       run 3s
       a                                     => CONDITION_FAILED
       r: get x via n3                       => 2 linearizable
     `,
   },
   {
-    name: 'left alone',
+    name: 'peers crash during catch-up',
     title: 'a node does not treat its catch-up as complete when its peers crash',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
@@ -176,7 +176,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       run 450ms
       b: put x 2 if z within 20s meanwhile via n1 => waiting  # would commit on n1, n3 and n5 if n5 were a voter
       run 100ms
-      mend
+      heal
       run 9s
       a                                     => CONDITION_FAILED # only one of a and b may succeed
       b                                     => ok linearizable replayed
@@ -184,7 +184,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'told position',
+    name: 'reported WAL position',
     title: 'losing unsynced writes in a crash is not mistaken for data loss',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable

@@ -3,7 +3,7 @@ import type { DirectedScenario } from './directed-scenario.js';
 
 export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   {
-    name: 'same turn',
+    name: 'same event loop iteration',
     title: 'two fast-path writes to a key in the same event loop iteration get different ballots',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
@@ -22,10 +22,10 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
       cut accept:n1>n2 accept:n1>n3
       a: put x 1 within 90ms via n1         => waiting        # accepted at n1 alone
       run 200ms
-      mend
+      heal
       cut n2>n3 n3>n2
       a again via n2                        => ok linearizable replayed
-      mend
+      heal
       cut n1>n2 n2>n1 n1>n3 n3>n1
       r: get x via n2                       => 1 linearizable
     `,
@@ -42,7 +42,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 if z within 4s via n1      => waiting        # n2 has promised, n1 does not know
       c: put x 2 via n3                     => ok linearizable
       run 1300ms
-      mend reply:n2>n1
+      heal reply:n2>n1
       run 200ms
       a                                     => CONDITION_FAILED
       r: get x via n3                       => 2 linearizable
@@ -57,7 +57,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
       cut prepare:n3>n1 prepare:n3>n2
       f: put x 9 within 90ms via n3         => waiting        # leaves a promise at n3 alone
       run 200ms
-      mend
+      heal
       a: put x 1 at ALL via n1              => ok linearizable
       a again via n2                        => ok linearizable replayed
     `,
@@ -71,7 +71,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
       start n3
       cut accept:n1>n3
       a: put x 1 via n1                     => ok linearizable
-      mend
+      heal
       p: get x via n1                       => 1 linearizable
       q: get x via n1                       => 1 linearizable
       r: get x via n1                       => 1 linearizable

@@ -14,14 +14,14 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n2                     => ok linearizable
       run 300ms
       disks                                 => n1 none, n2 1, n3 1
-      mend
+      heal
       cut repair:n4>n1 repair:n4>n2 repair:n4>n3 accept:n2>n1 accept:n3>n1 # n4 cannot catch up
       m: remove n3 via n1                   => taken on
       run 2s
       crash n2
       r: get x via n1                       => 1 linearizable
       start n2
-      mend
+      heal
       run 5s
       members                               => n1 voting, n2 voting, n4 voting
       crash n2
@@ -47,7 +47,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       run 350ms
       members                               => n1 voting, n2 voting, n3 voting, n4 voting, n5 voting
       disks                                 => n1 1, n2 0, n3 0, n4 0, n5 0
-      mend accept:n1>n2
+      heal accept:n1>n2
       run 1s
       a                                     => LEVEL_NOT_MET (unknown)
       crash n1 n2
@@ -65,7 +65,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       cut prepare:n2>n4 prepare:n2>n5 accept:n2>n1 accept:n2>n4 accept:n2>n5
       b: put x 2 if z within 90ms via n2    => waiting        # accepted by n2 and n3
       run 100ms
-      mend
+      heal
       cut prepare:n4>n2 prepare:n4>n3 accept:n4>n1 accept:n4>n2 accept:n4>n3 accept:n4>n5
       a: put x 1 if z within 90ms via n4    => waiting        # outranks b without seeing it; only n4 accepts
       run 100ms
@@ -76,7 +76,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       run 350ms
       cut read:n3>n1 read:n3>n4
       r: get x via n3                       => 2 linearizable
-      mend
+      heal
       s: get x via n4                       => 2 linearizable
     `,
   },
@@ -98,7 +98,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       b: put x 2 if z within 20s meanwhile via n1 => waiting
       run 9s
       b                                     => ok linearizable
-      mend
+      heal
       run 1s
       r: get x at ALL via n3                => 2 linearizable
     `,
@@ -133,7 +133,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n1                     => ok linearizable
       run 300ms
       disks                                 => n1 1, n2 0, n3 0, n4 1, n5 1
-      mend
+      heal
       cut accept:n1>n2 accept:n1>n3 accept:n4>n2 accept:n4>n3 accept:n5>n2 accept:n5>n3
       m: replicas 3 via n1                  => taken on
       run 5s
@@ -153,13 +153,13 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       disks                                 => n1 1, n2 0, n3 1
       crash n3
       empty-disk n3
-      mend repair:n1>n2 repair:n2>n1 repair:n3>n2 repair:n2>n3
+      heal repair:n1>n2 repair:n2>n1 repair:n3>n2 repair:n2>n3
       cut repair:n3>n1 repair:n1>n3
       start n3
       run 2s
       crash n1
       r: get x within 400ms via n2          => UNAVAILABLE
-      mend
+      heal
       start n1
       run 6s
       members                               => n1 voting, n2 voting, n3 voting
@@ -179,7 +179,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       hold reply:n4>n2 accept:n2>n1 accept:n2>n3 accept:n2>n4
       a: put x 1 if z within 20s via n2     => waiting        # promised by n2 and n5
       stuck-disk n2
-      mend reply:n4>n2                                        # n4's promise arrives; n2 accepts but cannot sync
+      heal reply:n4>n2                                        # n4's promise arrives; n2 accepts but cannot sync
       run 10ms
       crash n2 n5
       empty-disk n5
@@ -188,7 +188,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       members                               => n1 voting, n2 down, n3 voting, n4 voting, n5 voting
       b: put x 2 if z within 20s meanwhile via n1 => waiting
       run 100ms
-      mend
+      heal
       run 9s
       b                                     => ok linearizable
       r: get x via n3                       => 2 linearizable
@@ -202,7 +202,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       run 400ms
       cut accept:n1>n2
       a: put x 1 via n1                     => ok linearizable # the ballot keeps z's timestamp
-      mend
+      heal
       w: put x 2 at ONE minted -200ms via n1 => ok eventual    # later than that ballot, earlier than a
       disks                                 => n1 2, n2 2, n3 2, one ballot
       crash n3
@@ -228,7 +228,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       cut repair:n2>n3 repair:n4>n3 repair:n5>n3 repair:n3>n2 repair:n3>n4 repair:n3>n5 repair:n1>n3 repair:n3>n1
       cut accept:n2>n3 accept:n5>n3
       a: put x 1 via n2                     => ok linearizable
-      mend n1>n3 n3>n1
+      heal n1>n3 n3>n1
       run 1s
       r: get x within 500ms via n1          => waiting
       run 1s
@@ -248,7 +248,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       d: delete x at ALL via n1             => ok quorum
       run 300ms
       k: collect x via n1                   => collected
-      mend
+      heal
       run 9s
       members                               => n1 voting, n2 voting, n4 voting
       r: get x at ALL via n4                => absent quorum
@@ -283,7 +283,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       cut write:n3>n1 write:n3>n2 accept:n3>n1 accept:n3>n2 repair:n3>n1 repair:n3>n2 repair:n1>n3 repair:n2>n3
       a: put x 1 at ONE via n3              => ok eventual
       disks                                 => n1 0, n2 0, n3 1
-      mend
+      heal
       m: remove n3 via n1                   => taken on
       run 5s
       members                               => n1 voting, n2 voting, n4 voting
@@ -307,7 +307,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'given up',
+    name: 'replica dropped and regained',
     title: 'a node drops a key when it stops being a replica and copies it back when it becomes one again',
     text: `
       nodes 4

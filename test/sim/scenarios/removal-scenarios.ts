@@ -3,7 +3,7 @@ import type { DirectedScenario } from './directed-scenario.js';
 
 export const REMOVAL_SCENARIOS: readonly DirectedScenario[] = [
   {
-    name: 'left',
+    name: 'exit after decommission',
     title: 'a decommissioned node exits although its peers no longer contact it',
     text: `
       nodes 4
@@ -31,7 +31,7 @@ export const REMOVAL_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'dead first',
+    name: 'dead node blocks decommission',
     title: 'removing a dead node unblocks an earlier decommission that was waiting for it',
     text: `
       nodes 5

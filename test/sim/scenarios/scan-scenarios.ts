@@ -60,7 +60,7 @@ export const SCAN_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 if z within 90ms via n1    => waiting
       run 100ms
       disks                                 => n1 1, n2 0, n3 0
-      mend
+      heal
       r: scan via n1                        => 1 linearizable
       crash n1
       s: get x via n2                       => 1 linearizable
@@ -88,7 +88,7 @@ export const SCAN_SCENARIOS: readonly DirectedScenario[] = [
       hold n1>n2 n1>n3
       run 20ms
       s: scan via n2                        => nothing
-      mend
+      heal
       run 900ms
       r: get x via n1                       => absent linearizable
     `,
@@ -106,7 +106,7 @@ export const SCAN_SCENARIOS: readonly DirectedScenario[] = [
       r: get x via n2                       => waiting
       hold prepare:n2>n1 prepare:n2>n3
       run 560ms
-      mend
+      heal
       run 90ms
       r                                     => absent linearizable
       b: put x 2 if a via n1                => CONDITION_FAILED
@@ -126,12 +126,12 @@ export const SCAN_SCENARIOS: readonly DirectedScenario[] = [
       cut repair:n1>n2 repair:n1>n3
       crash n2
       start n2
-      mend repair:n2>n1
+      heal repair:n2>n1
       run 3s
       disks                                 => n1 none, n2 1, n3 1
       crash n3
       run 10ms
-      mend repair:n1>n2
+      heal repair:n1>n2
       r: scan via n1                        => 1 linearizable
     `,
   },
@@ -170,7 +170,7 @@ export const SCAN_SCENARIOS: readonly DirectedScenario[] = [
       r: scan via n1                        => waiting
       k: change PA/EL via n2
       run 300ms
-      mend
+      heal
       run 300ms
       r                                     => 0 quorum
     `,

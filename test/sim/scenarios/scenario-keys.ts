@@ -1,11 +1,13 @@
-/** The keys other than `x` that scan scenarios write. */
+/** The keys that scenarios write: `x`, `y`, and the surrounding keys of scans. */
 import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import type { ScanRequest } from '../../../src/core/request.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { neighboursOf } from '../plan/draw-scans.js';
+import type { Ring } from '../../../src/core/ring.js';
 
 /** The prefix of the keys that a scenario's scans do not cover. */
 const OTHER = 'other';
+const KEYS_TRIED = 10_000;
 
 export const SCENARIO_SCAN = {
   kind: 'scan',
@@ -15,6 +17,29 @@ export const SCENARIO_SCAN = {
   limit: 100,
   returns: 'values',
 } as const satisfies Partial<ScanRequest>;
+
+/** Maps the names in a script to keys. `y` has the replicas of `x` with n2 first, and is outside the scanned range. */
+export class ScenarioKeys {
+  constructor(
+    private readonly ring: Ring,
+    private readonly x: string,
+  ) {}
+
+  of(name: string): string {
+    if (name === 'x') return this.x;
+    if (name !== 'y') throw new Error(`unknown key ${name}: scenarios support only the keys x and y`);
+    const wanted = this.ring.replicasOf(this.x);
+    for (let number = 0; number < KEYS_TRIED; number += 1) {
+      const replicas = this.ring.replicasOf(`y${number}`);
+      if (replicas[0] === 'n2' && replicas.every((id) => wanted.includes(id))) return `y${number}`;
+    }
+    throw new Error('no key has the replicas of x with n2 first');
+  }
+
+  namesWhere(matches: (key: string) => boolean): string {
+    return ['x', 'y'].filter((name) => matches(this.of(name))).join(' ') || 'none';
+  }
+}
 
 /** Starts to delete `count` keys on each side of `key`. */
 export function writeTombstones(node: SimNode, key: string, count: number): void {

@@ -1,11 +1,13 @@
 /** Formats replies and records as they appear after `=>` in a scenario. */
 import { sameBallot } from '../../../src/core/register/ballot.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { ListReply, PageReply, Reply, Request } from '../../../src/core/request.js';
 import type { State } from '../../../src/core/register/state.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
+import { snapshotIn } from '../../../src/core/transaction/transaction-replies.js';
+import type { Transaction } from '../../../src/core/register/transaction.js';
 
-export function describeOutcome(reply: Reply): string {
+export function describeOutcome(reply: Reply, request?: Request): string {
   switch (reply.kind) {
     case 'value':
       return `${text(reply.value)} ${reply.receipt.guarantee}`;
@@ -18,8 +20,21 @@ export function describeOutcome(reply: Reply): string {
     case 'keys':
       return reply.keys.join(' ');
     case 'page':
-      return reply.items.map(describeOutcome).join(', ') || 'nothing';
+      if (request?.kind === 'mutate') return describeSnapshot(reply, request.operation.mutation as Transaction);
+      return reply.items.map((item) => describeOutcome(item)).join(', ') || 'nothing';
   }
+}
+
+function describeSnapshot(page: PageReply, { items }: Transaction): string {
+  const { values, receipt } = snapshotIn(page);
+  return `${items.map(({ key }) => text(values.get(key)?.value ?? null)).join(' ')} ${receipt.guarantee}`;
+}
+
+/** A key that is listed as deleted under a ballot other than its record's makes the SDK read it (rule 22c). */
+export function describeListing({ keys, deleted }: ListReply, { disk }: SimNode, key: string): string {
+  const listed = deleted.find((one) => one.key === key);
+  if (listed === undefined) return keys.includes(key) ? 'live' : 'nothing';
+  return sameBallot(listed.accepted, disk.synced(key)!.accepted) ? 'deleted' : 'must be read';
 }
 
 /** Describes each node's durable value for the key. */

@@ -4,6 +4,8 @@ import type { MemberChange } from '../../../src/core/members/rebalance-plan.js';
 import { isPolicy, POLICY_DEFAULT, type Policy } from '../../../src/core/policy.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import type { Plan } from '../plan/plan.js';
+import { makeIncrement } from '../../../src/core/register/counter.js';
+import type { Expectation, Mutation } from '../../../src/core/register/operation.js';
 
 export function policyOf(lines: readonly string[]): Policy {
   const policy = settingOf('policy', lines);
@@ -35,8 +37,13 @@ function settingOf(name: string, lines: readonly string[]): string | undefined {
     ?.at(1);
 }
 
-export function checkKey(name: string): void {
-  if (name !== 'x') throw new Error(`unknown key ${name}: scenarios support only the key x`);
+export function mutationOf(words: readonly string[], expect: Expectation | null): Mutation {
+  const [verb, , value = ''] = words;
+  const ttlMs = milliseconds(after('ttl', words) ?? '0ms');
+  if (verb === 'delete') return { kind: 'delete', expect };
+  if (verb === 'increment')
+    return makeIncrement(Number(value), { min: Number(after('min', words) ?? -Infinity) }, ttlMs);
+  return { kind: 'put', value: Buffer.from(value), encoding: 'bytes', ttlMs, expect };
 }
 
 /** Returns undefined if the verb is not a membership command. */

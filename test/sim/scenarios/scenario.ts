@@ -12,14 +12,15 @@
  *     ... in session                         use the scenario's shared session
  *     ... op-id order                        add an idempotency key
  *     ... meanwhile                          run the next line in the same event loop iteration
- *     a again via n3                         resend operation `a`
+ *     a again via n3                         resend operation `a`, optionally `within` another timeout
  *     a => waiting                           check the outcome of the latest attempt of `a`
  *     s: scan via n1 => 1 linearizable       scan a range that includes x; the outcome is `nothing` if it is empty
+ *     l: list via n1 => deleted              find x in the node's key list; also `live`, `must be read`, `nothing`
  *     tombstones 20, other-keys 8            delete 20 keys on each side of x, or create 8 keys outside that range
  *     fill 40                                send 40 puts through n1
  *     cut n1>n2, cut accept:n1>n2            drop all frames, or frames of one kind, in one direction
  *     hold n1>n2                             buffer frames until the link is healed
- *     mend n1>n2, mend                       heal one direction, or all links
+ *     heal n1>n2, heal                       heal one direction, or all links
  *     crash n1, start n1, clock n3 +60s      crash a node, start it, or shift its clock
  *     run 2s, run until epoch 3              run for a duration, or until a node has this membership epoch
  *     run until written 1                    run until the disk of n2 holds this value
@@ -35,25 +36,27 @@
  *     m: remove n1 via n2 => taken on        change the membership; also `add n4`, `replicas 3`, `accept-loss n2,n3`
  *     m: zones a,a,b,c via n2                assign n1, n2, … to these zones
  *
+ * Requests can also name a second key, y. See scenario-transactions.ts for the commands of transactions.
+ *
  * After a request, the cluster runs until the reply arrives or `MOMENT_MS` passes, and then for another 10 ms.
  */
-import { makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
+import { makeOperation, readsState, type Expectation } from '../../../src/core/register/operation.js';
 import { isPolicy, formOf, type Policy } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
-import { SCENARIO_SCAN, writeOtherKeys, writeTombstones } from './scenario-keys.js';
+import { SCENARIO_SCAN, ScenarioKeys, writeOtherKeys, writeTombstones } from './scenario-keys.js';
 import { keyOfScenario, planOfScenario } from './scenario-plan.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import { SimSession } from '../cluster/sim-session.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { EPOCH } from '../cluster/sim-clock.js';
-import { describeDisks, describeOutcome, describePhases } from './scenario-outcome.js';
+import { describeDisks, describeListing, describeOutcome, describePhases } from './scenario-outcome.js';
 import {
   after,
-  checkKey,
   levelOf,
   memberChangeOf,
   milliseconds,
+  mutationOf,
   nodesOf,
   featuresOf,
   type Features,
@@ -62,7 +65,8 @@ import {
 } from './scenario-parser.js';
 import { Violation } from '../checkers/violation.js';
 import { InvariantChecker } from '../checkers/invariant-checker.js';
-import { makeIncrement } from '../../../src/core/register/counter.js';
+import { Ring } from '../../../src/core/ring.js';
+import { INTERNAL_VERBS, ScenarioTransactions } from './scenario-transactions.js';
 
 const MOMENT_MS = 60;
 const SLOW_MS = 100;
@@ -120,6 +124,8 @@ class Scenario {
   readonly #policy: Policy;
   readonly #replicas: number;
   readonly #key: string;
+  readonly #keys: ScenarioKeys;
+  readonly #transactions: ScenarioTransactions;
   readonly #asked = new Map<string, Asked>();
   readonly #copies = new Map<string, DiskCopy>();
   readonly #session: SimSession;
@@ -132,6 +138,9 @@ class Scenario {
     this.#session = new SimSession(replicas);
     const watch = new InvariantChecker();
     this.#cluster = new SimCluster({ ...planOfScenario(policy, nodes, replicas), ...features }, watch);
+    const ring = new Ring({ nodes, replicas });
+    this.#keys = new ScenarioKeys(ring, this.#key);
+    this.#transactions = new ScenarioTransactions(this.#cluster, ring, this.#keys, (label) => this.#expectation(label));
     watch.use((node) => this.#cluster.node(node).disk, {
       nodes,
       keys: [this.#key],
@@ -147,9 +156,11 @@ class Scenario {
   perform(words: readonly string[]): string {
     const [first = '', ...rest] = words;
     if (first.endsWith(':')) return this.#begin(first.slice(0, -1), rest);
-    if (rest[0] === 'again') return this.#ask(first, this.#requestOf(first), rest);
+    if (rest[0] === 'again') return this.#ask(first, this.#requestOf(first, after('within', rest)), rest);
     if (this.#asked.has(first)) return this.#answerOf(this.#known(first));
     if (first === 'disks') return describeDisks(this.#cluster.nodes.slice(0, this.#replicas), this.#key);
+    if (first === 'locked') return this.#transactions.describeLocks();
+    if (first === 'marked') return this.#transactions.describeMark(rest[0]!);
     if (first === 'members' || first === 'machines') return describePhases(this.#cluster, first);
     if (!['policy', 'nodes', 'replicas', 'forwarding', 'first-writes', ''].includes(first)) this.#disturb(first, rest);
     return '';
@@ -157,10 +168,10 @@ class Scenario {
 
   #begin(label: string, words: readonly string[]): string {
     const [verb = '', subject = ''] = words;
+    if (verb === 'intent') return this.#transactions.rememberIntent(label, subject);
     if (verb === 'collect') {
-      checkKey(subject);
       return this.#runAdminCommand(label, words, (node, said) => {
-        node.collect(this.#key, (collected) => {
+        node.collect(this.#keys.of(subject), (collected) => {
           said(collected ? 'collected' : 'kept');
         });
       });
@@ -206,7 +217,7 @@ class Scenario {
     const { network } = this.#cluster;
     const ways = words.map((word) => word.replace(':', ' '));
     if (command === 'cut' || command === 'hold') for (const way of ways) network.cut(way, command === 'hold');
-    else if (command !== 'mend') return false;
+    else if (command !== 'heal') return false;
     else if (ways.length === 0) network.healAll();
     else for (const way of ways) network.healLink(way);
     return true;
@@ -305,8 +316,10 @@ class Scenario {
     const asked: Asked = { request };
     this.#asked.set(label, asked);
     const session = words.includes('session') ? this.#session : undefined;
-    node.execute(session?.withSeenVersion(request) ?? request, (reply) => {
+    const execute = INTERNAL_VERBS.includes(words[0]!) ? 'executeInternal' : 'execute';
+    node[execute](session?.withSeenVersion(request) ?? request, (reply) => {
       asked.reply = session?.recordReply(request, reply) ?? reply;
+      if (reply.kind === 'keys') asked.said = describeListing(reply, node, this.#key);
     });
     if (words.includes('meanwhile')) return this.#answerOf(asked);
     this.#run(MOMENT_MS, () => asked.reply !== undefined);
@@ -316,20 +329,20 @@ class Scenario {
 
   #request(label: string, words: readonly string[]): Request {
     const [verb = '', name = ''] = words;
-    const key = this.#key;
     const level = levelOf(words);
     const timeoutMs = milliseconds(after('within', words) ?? '5s');
     if (verb === 'scan') return { ...SCENARIO_SCAN, level, timeoutMs };
-    checkKey(name);
-    if (verb === 'get') return { kind: 'get', key, level, timeoutMs, allowStale: false };
-    const expect = this.#expectation(after('if', words));
-    const mutation = mutationOf(words, expect);
+    if (verb === 'list') return { ...SCENARIO_SCAN, kind: 'list', timeoutMs };
+    if (verb === 'get') return { kind: 'get', key: this.#keys.of(name), level, timeoutMs, allowStale: false };
+    const { key, mutation } = this.#transactions.writeOf(words) ?? {
+      key: this.#keys.of(name),
+      mutation: mutationOf(words, this.#expectation(after('if', words))),
+    };
     const offset = milliseconds(after('minted', words) ?? '0ms');
     const time = EPOCH + Math.round((this.#cluster.scheduler.nowMs + offset) * 1_000);
     const incarnation = Buffer.from(label.padEnd(8, '.')).toString('hex').slice(0, 16);
     const { policyState } = this.#cluster.node(after('via', words) ?? 'n1');
-    const form =
-      expect === null && verb !== 'increment' ? formOf(policyState?.policy ?? this.#policy, level) : 'consensus';
+    const form = readsState(mutation) ? 'consensus' : formOf(policyState?.policy ?? this.#policy, level);
     const operation = makeOperation({ time, node: `client-${label}`, incarnation, sub: 0 }, form, mutation);
     return { kind: 'mutate', key, level, timeoutMs, operation, name: after('op-id', words) ?? null };
   }
@@ -349,14 +362,14 @@ class Scenario {
     return asked;
   }
 
-  #requestOf(label: string): Request {
+  #requestOf(label: string, within: string | undefined): Request {
     const { request } = this.#known(label);
     if (request === undefined) throw new Error(`${label} is not a client request`);
-    return request;
+    return within === undefined ? request : { ...request, timeoutMs: milliseconds(within) };
   }
 
-  #answerOf({ reply, said }: Asked): string {
-    return said ?? (reply === undefined ? 'waiting' : describeOutcome(reply));
+  #answerOf({ request, reply, said }: Asked): string {
+    return said ?? (reply === undefined ? 'waiting' : describeOutcome(reply, request));
   }
 
   #run(forMs: number, done?: () => boolean): void {
@@ -365,13 +378,4 @@ class Scenario {
     scheduler.atTime(forMs, undefined, () => undefined);
     this.#cluster.run(scheduler.nowMs + forMs, done);
   }
-}
-
-function mutationOf(words: readonly string[], expect: Expectation | null): Mutation {
-  const [verb, , value = ''] = words;
-  const ttlMs = milliseconds(after('ttl', words) ?? '0ms');
-  if (verb === 'delete') return { kind: 'delete', expect };
-  if (verb === 'increment')
-    return makeIncrement(Number(value), { min: Number(after('min', words) ?? -Infinity) }, ttlMs);
-  return { kind: 'put', value: Buffer.from(value), encoding: 'bytes', ttlMs, expect };
 }

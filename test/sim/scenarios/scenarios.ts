@@ -15,6 +15,9 @@ import { ZONE_SCENARIOS } from './zone-scenarios.js';
 import { HOT_KEY_SCENARIOS } from './hot-key-scenarios.js';
 import { INCREMENT_SCENARIOS } from './increment-scenarios.js';
 import { WRITE_ORDER_SCENARIOS } from './write-order-scenarios.js';
+import { COMMIT_SCENARIOS } from './commit-scenarios.js';
+import { INTENT_SCENARIOS } from './intent-scenarios.js';
+import { ISOLATION_SCENARIOS } from './isolation-scenarios.js';
 
 const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -23,7 +26,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     text: `
       cut accept:n2>n1 accept:n2>n3
       a: put x 1 via n2                     => waiting        # accepted at n2 alone
-      mend
+      heal
       r: get x via n2                       => 1 linearizable # a reader commits it
       b: put x 2 via n3                     => ok linearizable
       run 2s
@@ -39,18 +42,18 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       cut n3>n2 n2>n3 accept:n3>n1
       a: put x 5 within 90ms via n3         => waiting        # accepted at n3 alone
       run 100ms
-      mend
+      heal
       cut n3>n2 n2>n3 accept:n2>n1
       c: put x 9 if absent within 90ms via n2 => waiting      # n2 alone accepts 3 again, higher
       run 100ms
-      mend
+      heal
       cut n1>n2 n2>n1 accept:n1>n3
       d: put x 9 if absent within 90ms via n1 => waiting      # n1 alone accepts 5 again, higher still
       run 100ms
-      mend accept:n1>n3
+      heal accept:n1>n3
       r: get x via n1                       => 5 linearizable # commits it: n1 and n3 hold two ballots
       run 100ms
-      mend
+      heal
       cut n1>n3 n3>n1 n1>n2 n2>n1
       s: get x via n2                       => 5 linearizable
     `,
@@ -61,10 +64,10 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     text: `
       cut prepare:n3>n1                                       # n3 will own x
       z: put x 0 at ALL via n3              => ok linearizable
-      mend
+      heal
       cut accept:n2>n3
       w: put x fast at ONE minted +400ms via n2 => ok eventual
-      mend
+      heal
       b: put x 1 via n3                     => OUTCOME_UNKNOWN (unknown) # must not succeed, because reads return w
       r: get x via n1                       => fast quorum
     `,
@@ -78,7 +81,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       w: put x late at ONE minted +400ms via n3 => ok eventual
       c: put x 1 if z via n1                => ok linearizable
       r: get x via n1                       => 1 linearizable
-      mend
+      heal
       s: get x via n3                       => late quorum
     `,
   },
@@ -114,7 +117,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       run 1200ms
       a: put x 1 ttl 60s via n1             => ok eventual
       a again via n3                        => ok eventual
-      mend
+      heal
       run 1500ms
       r: get x at ALL via n2                => 1 quorum
       disks                                 => n1 1, n2 1, n3 1, one ballot
@@ -138,21 +141,21 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       cut accept:n1>n2 accept:n1>n3
       a: put x 5 within 90ms via n1         => waiting        # accepted at n1 alone
       run 100ms
-      mend
+      heal
       cut n1>n2 n2>n1 n1>n3 n3>n1
       c: put x 9 if absent via n3           => CONDITION_FAILED # n2 and n3 accept 3 again and record c's failure
-      mend
+      heal
       d: delete x via n1                    => ok linearizable
       c again via n2                        => CONDITION_FAILED
     `,
   },
   {
-    name: 'blind floor',
+    name: 'retry after an LWW overwrite',
     title: 'retrying an operation that a last-writer-wins write overwrote fails with TOO_OLD',
     text: `
       cut prepare:n3>n1                                       # n3 will own x
       z: put x 0 at ALL via n3              => ok linearizable
-      mend
+      heal
       run 100ms
       a: put x 1 at ALL via n3              => ok linearizable # the owner's ballot is older than a
       w: put x w at ONE minted -90ms via n1 => ok eventual     # w is between that ballot and a
@@ -175,9 +178,9 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       start n1
       run 1s
       b: put x 2 via n1                     => waiting        # prepared; the accept is in flight
-      mend accept:n1>n2                                      # n2 has not seen n1's restart yet
+      heal accept:n1>n2                                      # n2 has not seen n1's restart yet
       run 20ms
-      mend
+      heal
       run 100ms
       b                                     => ok linearizable
       r: get x via n2                       => 2 linearizable
@@ -206,7 +209,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 're-minted',
+    name: 'resent LWW write',
     title: 'a resent LWW write does not overwrite a newer one',
     text: `
       w: put x 1 at ONE via n1              => ok eventual
@@ -218,7 +221,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'above the operation',
+    name: 'ballot above the write timestamp',
     title:
       "a ballot exceeds its write's timestamp, so a duplicate stored during a partition cannot overwrite later writes",
     text: `
@@ -229,7 +232,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 minted +400ms via n1       => ok eventual    # served by n1 alone
       a again via n2                        => ok linearizable
       v: put x 2 via n2                     => ok linearizable
-      mend
+      heal
       run 1200ms
       r: get x at ALL via n2                => 2 linearizable
     `,
@@ -244,7 +247,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       b: put x 1 if absent via n2           => waiting
       c: put x 2 if absent via n2           => waiting
       d: put x 3 via n2                     => waiting
-      mend prepare:n2>n1
+      heal prepare:n2>n1
       run 100ms
       b                                     => ok linearizable
       c                                     => CONDITION_FAILED
@@ -268,7 +271,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
 ];
 
-export const SCENARIOS: readonly DirectedScenario[] = [
+export const SINGLE_KEY_SCENARIOS: readonly DirectedScenario[] = [
   ...REGISTER_SCENARIOS,
   ...CLOCK_SCENARIOS,
   ...MEMBER_SCENARIOS,
@@ -286,3 +289,11 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...SCAN_SCENARIOS,
   ...MAINTENANCE_SCENARIOS,
 ];
+
+export const TRANSACTION_SCENARIOS: readonly DirectedScenario[] = [
+  ...COMMIT_SCENARIOS,
+  ...ISOLATION_SCENARIOS,
+  ...INTENT_SCENARIOS,
+];
+
+export const SCENARIOS: readonly DirectedScenario[] = [...SINGLE_KEY_SCENARIOS, ...TRANSACTION_SCENARIOS];

@@ -13,7 +13,7 @@ export const WRITE_ORDER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n3                     => ok eventual
       run 1s
       b: delete x if z via n1               => ok linearizable
-      mend
+      heal
       run 3s
       r: get x at ALL via n3                => absent linearizable
     `,
@@ -29,7 +29,7 @@ export const WRITE_ORDER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n3                     => ok eventual
       b: put x 2 if absent via n1           => CONDITION_FAILED # owner path
       c: put x 3 if absent via n2           => CONDITION_FAILED # slow path
-      mend
+      heal
       run 3s
       r: get x at ALL via n3                => 1 quorum
     `,
@@ -58,14 +58,14 @@ export const WRITE_ORDER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n1                     => ok eventual
       run 2s
       q: get x via n2                       => absent linearizable
-      mend
+      heal
       run 3s
       r: get x at ALL via n3                => 1 quorum
     `,
   },
   {
     name: 'identity round in a partition',
-    title: 'an identity round does not make an old value win over a write on the minority side',
+    title: 'a round that leaves the value unchanged does not make an old value win over a write on the minority side',
     text: `
       policy PA/EC
       y: put x 9 at ALL via n1              => ok linearizable
@@ -74,11 +74,11 @@ export const WRITE_ORDER_SCENARIOS: readonly DirectedScenario[] = [
       f: put x 8 within 90ms via n2         => waiting        # its promise at n2 blocks read repair
       run 1500ms
       a: put x 1 via n3                     => ok eventual
-      mend accept:n1>n2 prepare:n2>n1
+      heal accept:n1>n2 prepare:n2>n1
       q: get x via n2
       run 2s
       q                                     => 0 quorum
-      mend
+      heal
       run 3s
       r: get x at ALL via n3                => 1 quorum
     `,
@@ -95,7 +95,7 @@ export const WRITE_ORDER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n3                     => ok eventual
       run 1s
       b: put x 2 if absent via n2           => ok linearizable
-      mend
+      heal
       run 3s
       r: get x at ALL via n3                => 2 linearizable
     `,
@@ -110,7 +110,7 @@ export const WRITE_ORDER_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 at ONE via n3              => ok eventual
       run 1s
       b: put x 2 if z via n1                => ok linearizable
-      mend
+      heal
       run 3s
       r: get x at ALL via n3                => 2 quorum
     `,

@@ -4,7 +4,7 @@ import type { DirectedScenario } from './directed-scenario.js';
 export const ZONE_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'zone adoption',
-    title: 'a key whose replicas shared a zone survives the loss of that zone after the adoption',
+    title: 'a key whose replicas shared a zone survives the loss of that zone once placement is zone-aware',
     text: `
       nodes 7
       a: put x 1 via n1                     => ok linearizable
@@ -19,7 +19,7 @@ export const ZONE_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'zone outage during adoption',
-    title: 'an adoption waits for a failed zone, serves requests meanwhile and then completes',
+    title: 'a migration to zone-aware placement waits for a failed zone, serves requests meanwhile and then completes',
     text: `
       nodes 7
       a: put x 1 via n1                     => ok linearizable
@@ -49,7 +49,7 @@ export const ZONE_SCENARIOS: readonly DirectedScenario[] = [
       cut accept:n1>n2 accept:n1>n5
       a: put x 1 via n1                     => ok linearizable
       crash n3 n6
-      mend
+      heal
       run 2s
       n: remove n3 via n1                   => taken on
       run 15s
@@ -94,7 +94,7 @@ export const ZONE_SCENARIOS: readonly DirectedScenario[] = [
       run 30s
       members                               => n1 voting, n2 voting, n4 voting, n5 voting, n6 voting
       b: put x 2 if a via n1                => ok linearizable
-      mend
+      heal
       run 9s
       crash n1 n4
       run 2s

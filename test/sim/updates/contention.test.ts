@@ -4,32 +4,13 @@ import type { Request } from '../../../src/core/request.js';
 import { RESERVATION_MS } from '../../../src/core/reservation.js';
 import { Ring } from '../../../src/core/ring.js';
 import { append, increment, SdkSimulation } from './sdk-simulation.js';
-
-const NODES = ['n1', 'n2', 'n3'];
-/** One node on each of three continents. */
-const ROUND_TRIP_MS: Record<string, number> = { 'n1,n2': 80, 'n2,n3': 120, 'n1,n3': 180 };
-const distanceMs = (from: string, to: string): number => (ROUND_TRIP_MS[[from, to].sort().join()] ?? 1) / 2;
-const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
-
-function scenario(title: string, body: (t: ExecutionContext, simulation: SdkSimulation) => Promise<void>): void {
-  test.serial(title, (t) => new SdkSimulation().run((simulation) => body(t, simulation)));
-}
+import { acrossZones, NODES, scenario, upTo } from './contention-setup.js';
 
 function keyOf(owner: string): string {
   const ring = new Ring({ nodes: NODES, replicas: 3 });
   return upTo(100)
     .map(String)
     .find((key) => ring.replicasOf(key)[0] === owner)!;
-}
-
-/** Separates the nodes, and connects a client next to each node in `places`. */
-function acrossZones(simulation: SdkSimulation, places: string[]): Promise<Client[]> {
-  simulation.cluster.network.options.distanceMs = distanceMs;
-  return Promise.all(
-    places.map((place) =>
-      simulation.connect((_request, _direction, node) => distanceMs(place, node), { preferNodes: [place] }),
-    ),
-  );
 }
 
 async function fiftyOrders(t: ExecutionContext, clients: Client[], key: string, timeoutMs?: number): Promise<void> {

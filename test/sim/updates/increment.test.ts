@@ -65,7 +65,9 @@ test('an opId applies once across the native path and the fallback, in any order
       await t.throwsAsync(second.increment(key, 4, options), { code: 'OP_MISMATCH' });
       t.like(await second.resolve(key, key), { outcome: 'applied', version });
       await first.increment(key, -5);
-      t.like(await second.increment(key, 5, options), { value: NaN, version });
+      const error = await t.throwsAsync(second.increment(key, 5, options), { message: /was applied once/ });
+      t.like(error, { code: 'OUTCOME_UNKNOWN', definite: false, retryable: false, operation: key });
+      t.like(await second.resolve(key, key), { outcome: 'applied', version });
       t.is((await first.get(key)).value, 0);
     }
     await Promise.all([native, fallback].map((db) => db.increment('c', 5, { opId: 'c' })));

@@ -78,6 +78,15 @@ export class SdkSimulation {
   }
 
   connect(link: Link = () => 1, options: ClientOptions = {}, wireVersion = WIRE_VERSION_MAX): Promise<Client> {
+    return this.#connect(link, options, wireVersion);
+  }
+
+  /** Connects a client whose requests all arrive at one node, as behind a load balancer. */
+  connectThrough(node: string, options: ClientOptions = {}): Promise<Client> {
+    return this.#connect(() => 1, options, WIRE_VERSION_MAX, node);
+  }
+
+  #connect(link: Link, options: ClientOptions, wireVersion: number, through?: string): Promise<Client> {
     const transport = new FakeCluster(this.#clock, { policy: this.policy });
     for (const { name } of this.cluster.nodes) transport.wireVersions.set(name, wireVersion);
     const deliver = (delayMs: number, run: () => void): void => {
@@ -87,7 +96,7 @@ export class SdkSimulation {
       const { pipe, sent } = transport.received.findLast((one) => one.request === request)!;
       deliver(link(request, 'request', node), () =>
         this.cluster
-          .node(node)
+          .node(through ?? node)
           .execute(request, (reply) => deliver(link(request, 'reply', node), () => pipe.answer(sent, reply))),
       );
       return undefined;

@@ -98,3 +98,36 @@ test.serial(
     t.true(await isKept());
   },
 );
+
+/** Connects a client whose first streams to n2 and n3 fail, and whose next one waits in a queue for 30 s. */
+async function withFailingStreams(failures: number) {
+  const cluster = new WatchedCluster(1);
+  const attempts = new Map<string, number>();
+  cluster.wrapChanges = (transport) => ({
+    follow: (address, range, since, listener) => {
+      const attempt = (attempts.get(address) ?? 0) + 1;
+      attempts.set(address, attempt);
+      if (address === 'n1:1' || attempt > failures + 1) return transport.follow(address, range, since, listener);
+      let cancel = (): void => undefined;
+      cluster.sim.scheduler.after(attempt > failures ? MINUTE_MS / 2 : 1, undefined, () => {
+        if (attempt > failures) cancel = transport.follow(address, range, since, listener);
+        else listener.ended(new Error('connection dropped'));
+      });
+      return () => cancel();
+    },
+  });
+  return { cluster, client: await cluster.connect() };
+}
+
+test.serial('a watch waits for streams that are queued after a dropped connection', async (t) => {
+  const { cluster, client } = await withFailingStreams(1);
+  const watch = client.watch();
+  await cluster.settle(watch.begun);
+  await cluster.settle(client.put('key', 1));
+  t.like(await cluster.settle(watch.next()), { value: { key: 'key' } });
+});
+
+test.serial('a watch fails if connected nodes keep refusing its streams', async (t) => {
+  const { cluster, client } = await withFailingStreams(Infinity);
+  await t.throwsAsync(cluster.settle(client.watch().begun), { message: /cannot stream from n2, n3/ });
+});

@@ -39,6 +39,8 @@ export class WatchedCluster {
   readonly random: Prng;
   /** The warnings of all clients, including repetitions. */
   readonly warnings: string[] = [];
+  /** Wraps the change transport of the clients that connect from now on. */
+  wrapChanges = (transport: ChangeTransport): ChangeTransport => transport;
   readonly #links = new Set<Link>();
 
   constructor(seed: number) {
@@ -51,7 +53,7 @@ export class WatchedCluster {
   /** @param blocked - nodes that this client cannot reach; the caller may change the set later */
   connect(blocked: ReadonlySet<string> = new Set(), options: ClientOptions = {}): Promise<Client> {
     const clock = clockOf(new MachineClock(this.sim.scheduler, 0), { dead: false, paused: false, keep: ignore });
-    const transports = { transport: this.#pipes(blocked), changes: this.#changes(blocked) };
+    const transports = { transport: this.#pipes(blocked), changes: this.wrapChanges(this.#changes(blocked)) };
     const deps = { ...transports, clock, random: this.random, codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
     const warn = (code: string, message: string): void => void this.warnings.push(`${code}: ${message}`);
     return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), { ...deps, warn }));

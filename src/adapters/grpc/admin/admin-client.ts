@@ -1,7 +1,7 @@
 /** A gRPC client for one node's Admin service (proto/admin.proto). */
 import { status } from '@grpc/grpc-js';
 import { FulcrumError, permanentRefusal } from '../../../core/errors.js';
-import type { MemberChange } from '../../../core/members/rebalance-plan.js';
+import type { ConfigChange } from '../../../core/members/rebalance-plan.js';
 import type { Policy } from '../../../core/policy.js';
 import type { ValueEncoding } from '../../../core/register/state.js';
 import type {
@@ -26,6 +26,7 @@ import { createDialer } from '../tls.js';
 import { AdminConnection } from './admin-connection.js';
 import { afterLookup } from './channel-target.js';
 import type { Membership } from '../../../core/ring.js';
+import type { MarkReport, MarkRequest } from '../../../core/transaction/mark-change.js';
 
 /** Admin methods that may change state, so a lost response leaves their outcome unknown. */
 const INDEFINITE_METHODS: readonly Method[] = ['ChangePolicy', 'Conflicts', 'ChangeMembers', 'ChangeUser'];
@@ -70,6 +71,17 @@ export class AdminClient implements AdminCalls {
     return this.#ask('Records', { keys }, timeoutMs);
   }
 
+  async marks(request: MarkRequest, timeoutMs: number): Promise<MarkReport> {
+    try {
+      return await this.#ask('Marks', request, timeoutMs);
+    } catch (error) {
+      // A cluster with a node of an older release cannot have transactions.
+      const { cause } = error as Error;
+      if (cause instanceof CallEnd && cause.code === status.UNIMPLEMENTED) return { isEnabled: false, results: [] };
+      throw error;
+    }
+  }
+
   /** Reads the node's own copy of a key, and the key's placement. */
   async inspect(key: string, timeoutMs: number): Promise<InspectReport> {
     const { copy, ...placement } = await this.#ask<InspectReply>('Inspect', { key }, timeoutMs);
@@ -79,7 +91,7 @@ export class AdminClient implements AdminCalls {
     return { ...placement, copy: { ...rest, value, valueBytes: bytes.length } };
   }
 
-  async changeMembers(change: MemberChange, timeoutMs: number): Promise<void> {
+  async changeMembers(change: ConfigChange, timeoutMs: number): Promise<void> {
     const { kind, ...rest } = change;
     await this.#ask('ChangeMembers', { action: kind.toUpperCase().replace('-', '_'), ...rest }, timeoutMs);
   }
@@ -166,6 +178,7 @@ type Method =
   | 'ChangePolicy'
   | 'Conflicts'
   | 'Records'
+  | 'Marks'
   | 'Inspect'
   | 'ChangeMembers'
   | 'Users'

@@ -13,6 +13,7 @@ import { encodeRecord } from '../../disk/record-codec.js';
 import type { ClusterVersions } from '../../../core/wire-version.js';
 import { refusal } from '../grpc-errors.js';
 import { changeMembersHandler } from './member-server.js';
+import { markRequestProblem, type MarkRequest } from '../../../core/transaction/mark-change.js';
 
 const CONFLICTS_DEFAULT = 100;
 const CONFLICTS_MAX = 1_000;
@@ -48,6 +49,7 @@ export function adminHandlers({ admin, live, hello, versions }: AdminHandlerDeps
     ChangePolicy: changePolicyHandler(admin) as UntypedHandleCall,
     Conflicts: conflictsHandler(admin) as UntypedHandleCall,
     Records: recordsHandler(admin, hello) as UntypedHandleCall,
+    Marks: marksHandler(admin) as UntypedHandleCall,
     ChangeMembers: changeMembersHandler(admin) as UntypedHandleCall,
     Watch: watchHandler(live) as UntypedHandleCall,
   };
@@ -96,6 +98,17 @@ function recordsHandler(admin: AdminService, hello: () => Hello) {
   };
 }
 
+function marksHandler(admin: AdminService) {
+  return ({ request }: ServerUnaryCall<MarkRequest, object>, answer: sendUnaryData<object>): void => {
+    const problem = markRequestProblem(request);
+    if (problem !== undefined) return answer(refusal('INVALID_ARGUMENT', `${problem}. Nothing was changed.`));
+    admin.marks(request, (report) => {
+      if (report instanceof Error) answer(refusal('UNAVAILABLE', report.message));
+      else answer(null, report);
+    });
+  };
+}
+
 /**
  * Streams the node's live statistics. Samples need no conversion, because proto/live.proto uses the field names of
  * core/live/live-sample.ts.
@@ -135,9 +148,9 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
   };
 }
 
-function membersMessage(memberStatus: MemberStatus, { epoch, layout, lost, moved }: MemberStats): object {
+function membersMessage(memberStatus: MemberStatus, { layout, ...stats }: MemberStats): object {
   const { move, ...rest } = layout;
-  return { ...memberStatus, epoch, ...rest, next: move?.to, isSettling: move?.isSettling, lost, moved };
+  return { ...memberStatus, ...rest, ...stats, next: move?.to, isSettling: move?.isSettling };
 }
 
 function conflictMessage({ key, discarded, winner, certain, heldBy, seenAt }: Conflict): object {

@@ -88,8 +88,13 @@ export class ClusterWatch {
   }
 
   /** Whether every node has recently sent its statistics. */
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.#subscriptions.every(({ sample }) => sample !== undefined);
+  }
+
+  /** @deprecated Use {@link isComplete}. */
+  get isWhole(): boolean {
+    return this.isComplete;
   }
 
   /** The UNAUTHENTICATED or PERMISSION_DENIED error, if a node denies access and no other node sends statistics. */

@@ -18,7 +18,8 @@ export async function inspectKey(pool: AdminPool, seeds: readonly string[], key:
     // A seed may reach the replica even if its advertised address does not, as through a tunnel.
     const routes = [calls.get(address) ?? ask(address), ...calls.values()];
     try {
-      return { node, isLearner, copy: await Promise.any(routes.map((call) => copyFrom(node, call))) };
+      const { copy, lock } = await Promise.any(routes.map((call) => reportFrom(node, call)));
+      return { node, isLearner, copy, ...(lock && { lock }) };
     } catch (error) {
       const cause: unknown = (error as AggregateError).errors[0];
       const isRefused = cause instanceof FulcrumError && !cause.retryable;
@@ -34,8 +35,8 @@ export async function inspectKey(pool: AdminPool, seeds: readonly string[], key:
   return compareReplicas(sorted);
 }
 
-async function copyFrom(node: string, call: Promise<InspectReport>): Promise<InspectReport['copy']> {
+async function reportFrom(node: string, call: Promise<InspectReport>): Promise<InspectReport> {
   const report = await call;
   if (report.node !== node) throw new Error(`${report.node} replied instead of ${node}`);
-  return report.copy;
+  return report;
 }

@@ -9,6 +9,7 @@ import { formatVersion } from '../../../core/register/version.js';
 import type { AuthGuard } from '../auth-guard.js';
 import { failure, refusal, type CallStatus } from '../grpc-errors.js';
 import type { AdminHandlerDeps } from './admin-server.js';
+import type { ReportedLock } from '../../../core/live/replica-comparison.js';
 
 export function inspectHandler({ admin, hello }: AdminHandlerDeps, guard: AuthGuard): UntypedHandleCall {
   return (call: ServerUnaryCall<{ readonly key: string }, object>, answer: sendUnaryData<object>): void => {
@@ -22,7 +23,7 @@ export function inspectHandler({ admin, hello }: AdminHandlerDeps, guard: AuthGu
         address: nodes.find(({ id }) => id === node)?.address ?? addresses[node]?.clients,
         isLearner: !voters.includes(node),
       }));
-      answer(null, { node: process.node, replicas, copy: copyMessage(record, clock) });
+      answer(null, { node: process.node, replicas, copy: copyMessage(record, clock), lock: lockOf(record) });
     });
   };
 }
@@ -31,6 +32,12 @@ function keyRefusal(key: string): CallStatus | undefined {
   const problem = keyProblem(key);
   if (problem !== undefined) return refusal('INVALID_ARGUMENT', problem);
   return isReserved(key) ? failure(reservedKey().error) : undefined;
+}
+
+function lockOf({ state }: ReplicaRecord): ReportedLock | undefined {
+  if (state?.intent == null) return undefined;
+  const { write } = state.intent;
+  return write === null ? 'check' : write.value === null ? 'delete' : 'put';
 }
 
 function copyMessage({ accepted, state }: ReplicaRecord, now: Micros): object | undefined {

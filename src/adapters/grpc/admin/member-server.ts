@@ -3,7 +3,7 @@ import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { parseAddress } from '../../../core/cluster-file/address.js';
 import { NAME_PATTERN } from '../../../core/cluster-file/schema.js';
 import type { ErrorDetails } from '../../../core/errors.js';
-import type { MemberAddress, MemberChange } from '../../../core/members/rebalance-plan.js';
+import type { MemberAddress, ConfigChange } from '../../../core/members/rebalance-plan.js';
 import type { AdminService, RefusedChange } from '../../../ports/admin.js';
 import { failure, refusal } from '../grpc-errors.js';
 import type { Zones } from '../../../core/placement/zones.js';
@@ -11,7 +11,15 @@ import { NODES_MAX } from '../../../core/defaults.js';
 
 interface ChangeRequest {
   /** Unknown enum values arrive as numbers. */
-  readonly action: 'ADD' | 'REMOVE' | 'REPLICAS' | 'ACCEPT_LOSS' | 'ZONES' | 'ACTION_UNSPECIFIED' | number;
+  readonly action:
+    | 'ADD'
+    | 'REMOVE'
+    | 'REPLICAS'
+    | 'ACCEPT_LOSS'
+    | 'ZONES'
+    | 'ENABLE_TRANSACTIONS'
+    | 'ACTION_UNSPECIFIED'
+    | number;
   readonly node: string;
   readonly at: MemberAddress | null;
   readonly replicas: number;
@@ -28,21 +36,22 @@ export function changeMembersHandler(admin: AdminService) {
     if (typeof change === 'string') return answer(refusal('INVALID_ARGUMENT', `${change}. Nothing was changed.`));
     admin.changeMembers(change, (refused) => {
       if (refused === undefined) answer(null, {});
-      else answer(failure(errorOf(refused)));
+      else answer(failure(errorOf(refused, change)));
     });
   };
 }
 
-function errorOf({ code, reason }: RefusedChange): ErrorDetails {
+function errorOf({ code, reason }: RefusedChange, { kind }: ConfigChange): ErrorDetails {
+  const effect = kind === 'enable-transactions' ? 'Nothing was changed' : 'The membership is unchanged';
   const [definite, retryable] = [code !== 'OUTCOME_UNKNOWN', code !== 'INVALID_ARGUMENT'];
   const message = definite
-    ? `The membership is unchanged: ${reason}.${retryable ? ' Retry the request.' : ''}`
+    ? `${effect}: ${reason}.${retryable ? ' Retry the request.' : ''}`
     : `The membership change may or may not have been accepted: ${reason}. Retry the same request.`;
   return { code, message, definite, retryable };
 }
 
 /** Returns the parsed change, or an error message if the request is invalid. */
-function changeOf({ action, node, at, replicas, lost, zone, zones }: ChangeRequest): MemberChange | string {
+function changeOf({ action, node, at, replicas, lost, zone, zones }: ChangeRequest): ConfigChange | string {
   switch (action) {
     case 'ADD': {
       if (!NODE_NAME.test(node)) return `${JSON.stringify(node)} is not a valid node name`;
@@ -61,8 +70,10 @@ function changeOf({ action, node, at, replicas, lost, zone, zones }: ChangeReque
       return lost.length > 0 ? { kind: 'accept-loss', lost } : 'ACCEPT_LOSS requires at least one node name';
     case 'ZONES':
       return zonesProblem(zones) ?? { kind: 'zones', zones };
+    case 'ENABLE_TRANSACTIONS':
+      return { kind: 'enable-transactions' };
     default:
-      return 'action must be ADD, REMOVE, REPLICAS, ZONES or ACCEPT_LOSS';
+      return 'action must be ADD, REMOVE, REPLICAS, ZONES, ACCEPT_LOSS or ENABLE_TRANSACTIONS';
   }
 }
 

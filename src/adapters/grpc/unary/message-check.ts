@@ -1,25 +1,31 @@
 /** Strict protobuf validation. The parser behind grpc-js silently accepts truncated fields and invalid UTF-8. */
 import { isUtf8 } from 'node:buffer';
+import type { TextFields } from '../grpc-services.js';
 
 const VARINT_BYTES_MAX = 10;
 const FIXED_64 = 1;
 const DELIMITED = 2;
 const FIXED_32 = 5;
 
-/** Returns why a message is malformed, or undefined if it is valid. `texts` holds the numbers of its string fields. */
-export function messageProblem(message: Buffer, texts: ReadonlySet<number>): string | undefined {
+/** Returns why a message is malformed, or undefined if it is valid. */
+export function messageProblem(message: Buffer, texts: TextFields): string | undefined {
   for (let at = 0; at < message.length;) {
     const tag = varintAt(message, at);
     if (tag === undefined) return 'the message has a field without a valid tag';
     const end = fieldEnd(message, tag.end, tag.value % 8);
     if (end === undefined || end > message.length)
       return 'the message has a field that is cut short or of an unknown kind';
-    const isText = tag.value % 8 === DELIMITED && texts.has(Math.floor(tag.value / 8));
-    if (isText && !isUtf8(message.subarray(varintAt(message, tag.end)?.end, end)))
-      return 'the message has a string field that is not UTF-8';
+    const field = tag.value % 8 === DELIMITED ? texts.get(Math.floor(tag.value / 8)) : undefined;
+    const problem = field && contentProblem(message.subarray(varintAt(message, tag.end)?.end, end), field);
+    if (problem !== undefined) return problem;
     at = end;
   }
   return undefined;
+}
+
+function contentProblem(content: Buffer, field: 'string' | TextFields): string | undefined {
+  if (field !== 'string') return messageProblem(content, field);
+  return isUtf8(content) ? undefined : 'the message has a string field that is not UTF-8';
 }
 
 function fieldEnd(message: Buffer, at: number, kind: number): number | undefined {

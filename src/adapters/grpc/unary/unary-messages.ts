@@ -18,6 +18,7 @@ import { formatVersion, parseVersion, type Version } from '../../../core/registe
 import { CodecError } from '../../wire/codec-error.js';
 import { jsonFromStored, storedFromJson } from './unary-json.js';
 import { incrementProblem, makeIncrement } from '../../../core/register/counter.js';
+import type { ValueEncoding } from '../../../core/register/state.js';
 
 export interface UnaryGet {
   readonly key: string;
@@ -94,17 +95,26 @@ export function acceptsJson({ acceptEncoding = 'BYTES' }: UnaryGet): boolean {
 }
 
 export function putRequest(message: UnaryPut, minter: Minter): Request {
-  const { value, keepExpiry } = message;
+  const { keepExpiry } = message;
   if (keepExpiry && message.ttlMs !== 0) throw new CodecError('ttl_ms and keep_expiry contradict each other');
   const ttlMs = keepExpiry ? KEEP_EXPIRY : message.ttlMs;
+  return mutateRequest(
+    message,
+    { kind: 'put', ...storedValueOf(message, ttlMs), expect: expectationOf(message) },
+    minter,
+  );
+}
+
+/** Validates a value and its time to live, and converts JSON to the stored encoding. */
+export function storedValueOf(
+  message: Pick<UnaryPut, 'value' | 'encoding'>,
+  ttlMs: number,
+): { value: Uint8Array; encoding: ValueEncoding; ttlMs: number } {
+  const { value } = message;
   if (!Number.isSafeInteger(ttlMs) || ttlMs > TTL_MS_MAX) throw new CodecError(`ttl_ms is at most ${TTL_MS_MAX}`);
   const given = encodingOf(message.encoding);
   const { bytes, encoding } = given === 'json' ? storedFromJson(value) : { bytes: value, encoding: given };
-  return mutateRequest(
-    message,
-    { kind: 'put', value: new Uint8Array(bytes), encoding, ttlMs, expect: expectationOf(message) },
-    minter,
-  );
+  return { value: new Uint8Array(bytes), encoding, ttlMs };
 }
 
 export function deleteRequest(message: UnaryMutation, minter: Minter): Request {
@@ -211,7 +221,7 @@ function encodingOf(encoding: string | number): 'bytes' | 'msgpack' | 'json' {
   return 'msgpack';
 }
 
-function expectationOf(message: UnaryMutation): Expectation | null {
+export function expectationOf(message: Pick<UnaryMutation, 'ifAbsent' | 'ifVersion'>): Expectation | null {
   if (message.ifAbsent === true) return 'absent';
   return message.ifVersion === undefined ? null : versionOf('if_version', message.ifVersion);
 }

@@ -5,7 +5,7 @@ import type { Ballot } from '../../../core/register/ballot.js';
 import { formatOperationId } from '../../../core/register/operation-id.js';
 import type { MutateRequest, Reply } from '../../../core/request.js';
 
-interface NewWriteDeps {
+export interface NewWriteDeps {
   readonly execute: (request: MutateRequest, done: (reply: Reply) => void) => void;
   readonly mint: (key: string) => Ballot;
 }

@@ -42,6 +42,15 @@ import { executeNewWrite } from './unary-new-write.js';
 import { afterLookup, lookupOf, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
 import { scanReplyMessage, scanRequest, type UnaryScan } from './unary-scan.js';
 import { callerError } from '../../../core/refusals.js';
+import {
+  asReadError,
+  commitRequest,
+  executeCommit,
+  resolveRequest,
+  snapshotReplyMessage,
+  snapshotRequest,
+  type UnaryTransaction,
+} from './unary-transaction.js';
 
 /** Replaces an unparsable request so that the handler can return the reason. */
 interface Malformed {
@@ -49,7 +58,7 @@ interface Malformed {
 }
 
 /** The combined fields of all unary request messages. Each handler reads only the fields of its own request. */
-type AnyMessage = UnaryGet & UnaryPut & UnaryIncrement & UnaryScan & UnaryResolve;
+type AnyMessage = UnaryGet & UnaryPut & UnaryIncrement & UnaryScan & UnaryResolve & UnaryTransaction;
 
 type UnaryCall = ServerUnaryCall<AnyMessage | Malformed, object>;
 
@@ -93,7 +102,13 @@ export class UnaryServer {
       Increment: this.#handler((message) => incrementRequest(message, this.#minter)),
       Scan: this.#read(scanRequest),
       List: this.#handler(listRequest),
-      Resolve: this.#resolve(),
+      Resolve: this.#resolve((message) => lookupOf(message, (key) => this.#minter.mint(key))),
+      Commit: this.#commit(),
+      Snapshot: this.#snapshot(),
+      ResolveTransaction: this.#resolve((message) => ({
+        request: resolveRequest(message, this.#minter),
+        isLww: false,
+      })),
     };
   }
 
@@ -114,9 +129,39 @@ export class UnaryServer {
     );
   }
 
-  #resolve(): UntypedHandleCall {
+  #commit(): UntypedHandleCall {
+    return this.#handle(
+      (message, deadline) => ({
+        request: withDeadline(commitRequest(message, this.#minter), deadline),
+        isNew: message.operationId === '',
+      }),
+      (commit, caller, answer) => {
+        const execute: Kv['execute'] = (request, done) => this.#kv.execute(request, done, caller);
+        executeCommit({ execute, mint: (key) => this.#minter.mint(key) }, commit, answer);
+      },
+    );
+  }
+
+  #snapshot(): UntypedHandleCall {
+    return this.#handle(
+      (message, deadline) => ({
+        request: withDeadline(snapshotRequest(message, this.#minter), deadline),
+        keys: message.keys,
+        asJson: acceptsJson(message),
+      }),
+      ({ request, keys, asJson }, caller, answer) => {
+        const done = (reply: Reply): void => {
+          if (reply.kind === 'error') answer(statusOf(asReadError(reply), ''));
+          else answerWithPage(() => snapshotReplyMessage(reply as PageReply, keys, asJson), answer);
+        };
+        this.#kv.execute(request, done, caller);
+      },
+    );
+  }
+
+  #resolve(parse: (message: AnyMessage) => ResolveLookup): UntypedHandleCall {
     const toLookup = (message: AnyMessage, deadline: Date | number): ResolveLookup => {
-      const { request, isLww } = lookupOf(message, (key) => this.#minter.mint(key));
+      const { request, isLww } = parse(message);
       return { request: withDeadline(request, deadline), isLww };
     };
     return this.#handle(toLookup, (lookup, caller, answer) => this.#lookup(lookup, caller, answer));
@@ -159,9 +204,11 @@ export class UnaryServer {
   #execute(request: Request, caller: Caller, answer: Answer, { asJson = false, isNew = false }): void {
     const problem = requestProblem(request);
     if (problem !== undefined) throw new CodecError(problem);
+    const absentKey =
+      request.kind === 'mutate' && request.operation.mutation.expect === 'absent' ? request.key : undefined;
     const done = (reply: Reply, operationId = operationIdOf(request)): void => {
-      if (reply.kind === 'error') answer(statusOf({ ...reply, error: callerError(reply) }, operationId));
-      else if (reply.kind === 'page') answerWithPage(reply, asJson, answer);
+      if (reply.kind === 'error') answer(statusOf({ ...reply, error: callerError(reply, absentKey) }, operationId));
+      else if (reply.kind === 'page') answerWithPage(() => scanReplyMessage(reply, asJson), answer);
       else if (asJson && reply.kind === 'value' && reply.encoding === 'msgpack' && reply.value !== null)
         answerAsJson(reply, reply.value, answer);
       else answer(null, replyMessage(reply, operationId), reply.kind === 'mutated' ? 0 : replyBytes(reply));
@@ -217,10 +264,10 @@ function answerAsJson(reply: ValueReply, stored: Uint8Array, answer: Answer): vo
   answer(null, message, message.value.length);
 }
 
-function answerWithPage(reply: PageReply, asJson: boolean, answer: Answer): void {
+function answerWithPage(build: () => ReturnType<typeof scanReplyMessage>, answer: Answer): void {
   let page: ReturnType<typeof scanReplyMessage>;
   try {
-    page = scanReplyMessage(reply, asJson);
+    page = build();
   } catch (error) {
     return answer(conversionRefusal(error));
   }

@@ -1,4 +1,5 @@
 /** Pools the HTTP/2 connections that carry watch streams (notifications of key changes). */
+import { TokenBucket } from '../../../core/limits/token-bucket.js';
 import { GrpcClientSession } from '../client-session.js';
 import type { Dialer } from '../tls.js';
 
@@ -7,6 +8,11 @@ import type { Dialer } from '../tls.js';
  * streams.
  */
 const STREAMS_MAX = 500;
+/**
+ * Limits how fast streams are opened on one connection, and so how fast they can be cancelled. Node's HTTP/2 server
+ * drops a connection that cancels more than 1,000 streams plus 33 per second. The burst leaves room for STREAMS_MAX.
+ */
+const OPEN_RATE = { burst: 450, ratePerSecond: 30 };
 /**
  * If a load balancer routes a connection to a different node than requested, the connection stays open this long so
  * that watches of that node can reuse it.
@@ -22,6 +28,7 @@ interface Connection {
    */
   node: string | undefined;
   streams: number;
+  readonly opens: TokenBucket;
 }
 
 export class ConnectionPool {
@@ -31,9 +38,10 @@ export class ConnectionPool {
 
   /** Reserves one stream on a connection to `node` at `address`. */
   acquire(address: string, node: string | undefined): Connection {
+    const nowMs = performance.now();
     for (const connection of this.#connections) {
       if (connection.address !== address || connection.node !== node || connection.streams >= STREAMS_MAX) continue;
-      if (!connection.session.acceptsStreams) continue;
+      if (!connection.session.acceptsStreams || !connection.opens.tryTake(1, nowMs).granted) continue;
       connection.streams += 1;
       return connection;
     }
@@ -42,6 +50,7 @@ export class ConnectionPool {
       address,
       node,
       streams: 1,
+      opens: new TokenBucket(OPEN_RATE),
     };
     this.#connections.add(connection);
     return connection;

@@ -6,6 +6,8 @@ import { rangeProblem } from '../../../core/scan/key-range.js';
 import type { ChangedRange, ChangePage, ChangeSource, Following } from '../../../ports/changes.js';
 import { refusal, type CallStatus } from '../grpc-errors.js';
 import { NO_LONGER_USER, type AuthGuard } from '../auth-guard.js';
+import { isLogOf } from '../../../core/watch/gap-detection.js';
+import { WIRE_VERSION_HEADER } from '../frame-stream.js';
 
 interface KeyWatchMessage extends ChangedRange {
   /** ID of the node's change log from which to resume the watch. Empty to receive only new changes. */
@@ -20,11 +22,11 @@ const USERS_NOT_LOADED = 'This node has not loaded the list of users yet. Retry 
 const FORBIDDEN = 'This user may not read any key in the watched range. Grant read access, or watch another range';
 
 /** Creates the Watch handler. A change to the user's permissions ends the stream so that the client resubscribes. */
-export function watchHandler(changes: ChangeSource, guard: AuthGuard): UntypedHandleCall {
+export function watchHandler(changes: ChangeSource, guard: AuthGuard, self: () => string): UntypedHandleCall {
   let watchers = 0;
   const handle = (call: WatchCall): void => {
     const who = guard.identify(call);
-    const why = 'details' in who ? who : problemOf(call.request, watchers);
+    const why = 'details' in who ? who : (problemOf(call.request, watchers) ?? resumeProblem(call, self));
     if (why !== undefined || 'details' in who) return void call.emit('error', why);
     const { grants } = who;
     if (grants === undefined) return void call.emit('error', refusal('UNAVAILABLE', USERS_NOT_LOADED));
@@ -55,6 +57,21 @@ function problemOf(request: WatchCall['request'], watchers: number): CallStatus 
   const problem = rangeProblem({ ...request, reverse: false });
   if (problem !== undefined) return refusal('INVALID_ARGUMENT', problem);
   return watchers >= KEY_WATCHERS_MAX ? refusal('OVERLOADED', TOO_MANY_WATCHERS) : undefined;
+}
+
+/**
+ * Refuses a position in another node's log, which would skip changes. An SDK that sends its wire version is exempt: it
+ * learns from the first message which node is behind an address. The SDK of 0.1.0 retries after NOT_FOUND, but would
+ * end its watch after INVALID_ARGUMENT or FAILED_PRECONDITION.
+ */
+function resumeProblem({ request, metadata }: WatchCall, self: () => string): CallStatus | undefined {
+  const since = request as KeyWatchMessage;
+  if (since.log === '' || metadata.get(WIRE_VERSION_HEADER).length > 0 || isLogOf(since, self())) return undefined;
+  return refusal(
+    'NOT_FOUND',
+    `Node ${self()} does not have the change log ${JSON.stringify(since.log.slice(0, 100))}, so the watch would skip changes. ` +
+      "Watch covers one node: resume on the node that sent the position, or use the gateway's event stream to watch the whole cluster",
+  );
 }
 
 function isForbidden({ from, to }: ChangedRange, grants: Grants): boolean {

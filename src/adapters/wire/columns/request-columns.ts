@@ -3,6 +3,7 @@ import type { Reservation } from '../../../core/reservation.js';
 import type { Ballot, Micros } from '../../../core/register/ballot.js';
 import type { SeenState } from '../../../core/session/seen-state.js';
 import {
+  isTransactional,
   KEEP_EXPIRY,
   type Expectation,
   type Form,
@@ -50,11 +51,14 @@ import {
   REVERSE,
   SCAN,
   STALE,
+  TENTATIVE,
+  TRANSACTIONAL,
   countFields,
   levelBits,
   levelOf,
   type Counts,
 } from './request-flags.js';
+import { decodeTransactional, encodeTransactional } from '../transaction-codec.js';
 
 const INCREMENT_FIELDS = ['by', 'min', 'max'] as const;
 const CLIENT_ID_LENGTH_MAX = 64;
@@ -164,14 +168,23 @@ function gatherMutation({ level, operation, name, above }: MutateRequest, sparse
     gatherExpectation(mutation.expect, sparse) |
     (name === null ? 0 : NAMED) |
     (above === undefined ? 0 : AFTER);
+  return gatherPayload(mutation, bits, sparse);
+}
+
+function gatherPayload(mutation: Mutation, bits: number, sparse: SparseColumns): number {
   if (mutation.kind === 'delete') return DELETE | bits;
+  if (isTransactional(mutation)) {
+    sparse.values.push(encodeTransactional(mutation));
+    return PUT | TRANSACTIONAL | bits;
+  }
   if (mutation.ttlMs !== 0) sparse.ttls.push(mutation.ttlMs === KEEP_EXPIRY ? KEPT : mutation.ttlMs);
   if (mutation.kind === 'increment') {
     sparse.increments.push(mutation);
     return PUT | INCREMENT | bits | (mutation.ttlMs === 0 ? 0 : EXPIRES);
   }
   sparse.values.push(mutation.value);
-  return PUT | bits | (mutation.encoding === 'msgpack' ? MSGPACK : 0) | (mutation.ttlMs === 0 ? 0 : EXPIRES);
+  const kind = mutation.isTentative === true ? PUT | TENTATIVE : PUT;
+  return kind | bits | (mutation.encoding === 'msgpack' ? MSGPACK : 0) | (mutation.ttlMs === 0 ? 0 : EXPIRES);
 }
 
 function gatherExpectation(expect: Expectation | null, sparse: SparseColumns): number {
@@ -284,13 +297,17 @@ class RequestColumns {
 
   #put(bits: number): Mutation {
     if ((bits & INCREMENT) !== 0) return this.#nextIncrement(bits);
-    return {
+    if ((bits & TRANSACTIONAL) !== 0) return decodeTransactional(this.#values[this.#value++]!, this.#expectation(bits));
+    const put = {
       kind: 'put',
       value: this.#values[this.#value++]!,
       encoding: (bits & MSGPACK) === 0 ? 'bytes' : 'msgpack',
       ttlMs: (bits & EXPIRES) === 0 ? 0 : this.#ttls[this.#ttl++]! || KEEP_EXPIRY,
       expect: this.#expectation(bits),
-    };
+    } as const;
+    if ((bits & TENTATIVE) === 0) return put;
+    const { value, encoding, ttlMs, expect } = put;
+    return { kind: 'put', value, encoding, ttlMs, expect, isTentative: true };
   }
 
   #expectation(bits: number): Expectation | null {

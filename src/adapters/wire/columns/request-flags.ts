@@ -26,7 +26,11 @@ export const KNOWN = 1 << 13;
 export const AFTER = 1 << 14;
 /** Flag of a PUT request: it is an increment, with an amount and bounds in place of a value. */
 export const INCREMENT = 1 << 15;
-export const KNOWN_BITS = (1 << 16) - 1;
+/** Flag of a PUT request: its value is an encoded transaction, lock or release. */
+export const TRANSACTIONAL = 1 << 16;
+/** Flag of a PUT request: a failed condition is not recorded. */
+export const TENTATIVE = 1 << 17;
+export const KNOWN_BITS = (1 << 18) - 1;
 /** Flags: the request has a reservation. Its client ID is in the column of names, after any idempotency key. */
 export const ACQUIRE = 1 << 20;
 export const RELEASE = 1 << 21;
@@ -94,7 +98,8 @@ function usedBits(word: number): number {
       return KIND_BITS | level | STALE | KNOWN | AFTER | RESERVATION_BITS;
     case PUT:
       if ((word & INCREMENT) !== 0) return (mutation & ~(EXPECT_ABSENT | EXPECT_VERSION)) | INCREMENT | EXPIRES;
-      return mutation | MSGPACK | EXPIRES;
+      if ((word & TRANSACTIONAL) !== 0) return (mutation & ~(AFTER | RELEASE)) | TRANSACTIONAL;
+      return mutation | MSGPACK | EXPIRES | TENTATIVE;
     case DELETE:
       return mutation;
     default:

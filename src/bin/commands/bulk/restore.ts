@@ -22,6 +22,7 @@ import {
   floorEntry,
   walIdEntry,
   membersEntry,
+  newClusterEntry,
   membershipConfigEntry,
 } from '../../../node/replica/persistent-metadata.js';
 import type { MetadataChange } from '../../../ports/store.js';
@@ -33,7 +34,7 @@ import { RestoredNode } from '../../node-process/restored-node.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
-import { requireManifest, warnOfMissing } from './backup.js';
+import { describeOverrides, entryCount, requireManifest, warnOfMissing } from './backup.js';
 import { configOfFile } from '../../node-process/initial-membership.js';
 
 interface RestoreOptions extends ClusterOptions {
@@ -79,7 +80,7 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
   const { cluster, isNew } = await clusterFor(options);
   const { nodes } = cluster.topology;
   const wanted = options.id === undefined ? nodes : [nodeNamed(cluster.topology, options.id)];
-  const progress = startProgress(`restore ${from}`, known?.keys, 'keys');
+  const progress = startProgress(`restore ${from}`, known && entryCount(known), 'keys');
   const limit = new RateLimit(options.rate);
   let restored = 0;
   const onWritten = (entries: readonly BackupEntry[]): Promise<void> => {
@@ -90,10 +91,20 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
   const rate = rateOf(manifest.keys, since);
   const ids = wanted.map(({ id }) => id);
   const { name, replicas } = cluster.topology;
-  const { keys, missing } = manifest;
+  const { keys, overrides, missing } = manifest;
   output.result(
-    { cluster: name, file: cluster.file, nodes: ids, replicas, keys, from: manifest.cluster, missing, ...rate },
-    `restored ${describeRate(keys, rate)}, into ${ids.join(', ')} of cluster ${name}`,
+    {
+      cluster: name,
+      file: cluster.file,
+      nodes: ids,
+      replicas,
+      keys,
+      overrides,
+      from: manifest.cluster,
+      missing,
+      ...rate,
+    },
+    `restored ${describeRate(keys, rate)}, into ${ids.join(', ')} of cluster ${name}${describeOverrides(manifest)}`,
     `Start it with: npx fulcrum ${startOf(cluster, options)}`,
   );
   warnOfMissing(manifest, output);
@@ -170,17 +181,20 @@ async function fill(
   }
 }
 
-/** Writes each record to its replicas in the new cluster, together with the key's Merkle tree index entry. */
+/** Writes or deletes each record on its replicas in the new cluster, together with the key's Merkle tree index entry. */
 async function write(entries: readonly BackupEntry[], nodes: readonly RestoredNode[], ring: Ring): Promise<void> {
-  const records = entries.map(({ key, record }) => ({ key, record: decodeRecord(record) }));
-  const users = records.find(({ key }) => key === USERS_KEY)?.record.state?.value;
+  const records = entries.map(({ key, record }) => ({
+    key,
+    record: record.length === 0 ? null : decodeRecord(record),
+  }));
+  const users = records.find(({ key }) => key === USERS_KEY)?.record?.state?.value;
   const written = nodes.map(async (node) => {
     if (users) await node.saveUsers(new TextDecoder().decode(users));
     const own = records.filter(({ key }) => ring.replicasOf(key).includes(node.id));
-    const metadata = own.map(({ key }): MetadataChange => ({
+    const metadata = own.map(({ key, record }): MetadataChange => ({
       space: 'place',
       name: leafIndexName(key),
-      bytes: new Uint8Array(0),
+      bytes: record && new Uint8Array(0),
     }));
     if (own.length > 0) await node.write({ records: own, metadata });
   });
@@ -200,7 +214,13 @@ function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ri
   const logs = Object.fromEntries(ring.nodes.map((id) => [id, logOf(id)]));
   const config = { ...configOfFile(topology), epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
   const members = { nodes: ring.nodes, replicas: ring.replicas };
-  return (id) => [floorEntry(floor), walIdEntry(logs[id]!), membershipConfigEntry(config), membersEntry(members)];
+  return (id) => [
+    floorEntry(floor),
+    walIdEntry(logs[id]!),
+    membershipConfigEntry(config),
+    membersEntry(members),
+    newClusterEntry(true),
+  ];
 }
 
 function startOf({ file }: ClusterFile, { cluster, id }: RestoreOptions): string {

@@ -38,16 +38,16 @@ export class HotKeys {
   }
 
   #startTracking(name: string): Watched {
-    const error = this.#watched.size < this.capacity ? 0 : this.#dropLeast();
+    const error = this.#watched.size < this.capacity ? 0 : this.#evictLeastFrequent();
     const one = { count: error, error, given: 0 };
     this.#watched.set(name, one);
     return one;
   }
 
-  #dropLeast(): number {
-    let [leastName, min] = ['', Infinity];
-    for (const [name, { count }] of this.#watched) if (count < min) [leastName, min] = [name, count];
-    this.#watched.delete(leastName);
+  #evictLeastFrequent(): number {
+    let [minName, min] = ['', Infinity];
+    for (const [name, { count }] of this.#watched) if (count < min) [minName, min] = [name, count];
+    this.#watched.delete(minName);
     return min;
   }
 }

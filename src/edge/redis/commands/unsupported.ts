@@ -56,7 +56,8 @@ export const UNSUPPORTED_GROUPS: readonly UnsupportedGroup[] = [
   {
     what: 'multi-key transactions',
     names: 'MSETNX RENAME RENAMENX COPY MOVE SWAPDB',
-    instead: 'Use SET key new IFEQ old for compare-and-set, and store data that must change together in one value',
+    instead:
+      'Use SET key new IFEQ old for compare-and-set, or `transaction` in the SDK to change several keys atomically',
   },
   {
     what: 'functions',

@@ -39,8 +39,8 @@ function parseDecimal(text: string): Decimal | 'infinite' {
   if (INFINITY.test(text)) return 'infinite';
   const match = text.length > TEXT_LENGTH_MAX ? null : DECIMAL.exec(text);
   if (match === null) throw NOT_A_NUMBER;
-  const [, sign = '', whole = '', fraction = '', power = '0'] = match;
-  const significant = (whole + fraction).replace(/^0+/, '');
+  const [, sign = '', integerPart = '', fraction = '', power = '0'] = match;
+  const significant = (integerPart + fraction).replace(/^0+/, '');
   if (significant === '') return { digits: 0n, exponent: 0 };
   const exponent = Number(power) - fraction.length;
   const magnitude = significant.length + exponent;

@@ -152,7 +152,7 @@ test('ChangeMembers accepts its actions and explains invalid requests', async (t
     [{ action: 'ADD', node: 'n4' }, /the addresses of n4 must be host:port, not none/],
     [{ action: 'ADD', node: 'n4', at: { ...at, http: 'nowhere' } }, /host:port, not nowhere/],
     [{ action: 'REPLICAS' }, /replication factor must be at least 1/],
-    [{}, /action must be ADD, REMOVE, REPLICAS, ZONES or ACCEPT_LOSS/],
+    [{}, /action must be ADD, REMOVE, REPLICAS, ZONES, ACCEPT_LOSS or ENABLE_TRANSACTIONS/],
     [{ action: 'ACCEPT_LOSS' }, /ACCEPT_LOSS requires at least one node name/],
     [{ action: 'ADD', node: 'eve', at }, /The membership is unchanged: eve may not/],
   ] as const;

@@ -1,5 +1,5 @@
 import type { Conflict } from '../../../../src/core/repair/conflict-ledger.js';
-import type { MemberChange } from '../../../../src/core/members/rebalance-plan.js';
+import type { ConfigChange } from '../../../../src/core/members/rebalance-plan.js';
 import { NO_BALLOT } from '../../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../../src/core/register/register.js';
 import type { Policy } from '../../../../src/core/policy.js';
@@ -23,7 +23,7 @@ export class FakeAdmin implements AdminService {
   /** The steps that `changePolicy` reports. */
   policySteps: readonly PolicyStep[] = [];
   ledger: readonly Conflict[] = [];
-  readonly asked: MemberChange[] = [];
+  readonly asked: ConfigChange[] = [];
 
   stats(): NodeStats {
     return STATE as NodeStats;
@@ -40,13 +40,17 @@ export class FakeAdmin implements AdminService {
   }
 
   /** Accepts every change except for the nodes in REFUSED. */
-  changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
+  changeMembers(change: ConfigChange, done: (refused: RefusedChange | undefined) => void): void {
     this.asked.push(change);
     done('node' in change ? REFUSED[change.node] : undefined);
   }
 
   inspect(...[, done]: Parameters<AdminService['inspect']>): void {
     done({ voters: ['n1'], learners: [], addresses: {}, record: emptyRecord(NO_BALLOT) });
+  }
+
+  marks(...[, done]: Parameters<AdminService['marks']>): void {
+    done({ isEnabled: false, results: [] });
   }
 
   records(keys: readonly string[], done: RecordsDone): void {

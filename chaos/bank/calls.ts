@@ -1,0 +1,86 @@
+/** The calls of the bank workload. None of them changes the total, and none is an LWW write under any policy. */
+import type { Client } from '../../src/client/client.js';
+import type { GetResult } from '../../src/client/results.js';
+import { FulcrumError } from '../../src/core/errors.js';
+import type { SeededRandom } from '../measure/seeded-random.js';
+import { ACCOUNTS, OPENING_BALANCE } from './accounts.js';
+
+interface Transfer {
+  readonly from: string;
+  readonly to: string;
+  readonly amount: number;
+  readonly options: { readonly timeoutMs: number; readonly opId: string | undefined };
+}
+
+type Send = (client: Client) => Promise<unknown>;
+
+const AMOUNT_MAX = 20;
+
+export class BankCalls {
+  /** Repeats and look-ups of transfers, which the next caller of another client sends. */
+  readonly #followUps = new Map<Client, Send>();
+
+  constructor(private readonly timeoutMs: number) {}
+
+  async next(client: Client, random: SeededRandom, label: () => string): Promise<unknown> {
+    const { timeoutMs } = this;
+    for (const [origin, send] of this.#followUps) {
+      if (origin === client) continue;
+      this.#followUps.delete(origin);
+      return send(client);
+    }
+    const from = ACCOUNTS[random.below(ACCOUNTS.length)]!;
+    const draw = random.unit();
+    if (draw < 0.25) return client.snapshot(ACCOUNTS, { timeoutMs });
+    if (draw < 0.35) return rewrite(client, from, timeoutMs);
+    const to = ACCOUNTS.filter((key) => key !== from)[random.below(ACCOUNTS.length - 1)]!;
+    const options = { timeoutMs, opId: random.unit() < 0.3 ? label() : undefined };
+    const transfer = { from, to, amount: 1 + random.below(AMOUNT_MAX), options };
+    const send = draw < 0.7 ? await asCommit(client, transfer) : asFunction(transfer);
+    if (options.opId !== undefined) this.#followUps.set(client, send);
+    return send(client).catch((error: unknown) => {
+      const operation = error instanceof FulcrumError ? error.operation : undefined;
+      if (operation !== undefined)
+        this.#followUps.set(client, (other) => other.resolveTransaction(operation, { timeoutMs }));
+      throw error;
+    });
+  }
+}
+
+/** Gives an account a new version with the same balance, so that single-key calls compete with transactions. */
+async function rewrite(client: Client, key: string, timeoutMs: number): Promise<unknown> {
+  const read = await client.get<number>(key, { level: 'QUORUM', timeoutMs });
+  return client.compareAndSet(key, read.value ?? OPENING_BALANCE, { expect: expectationOf(read), timeoutMs });
+}
+
+async function asCommit(reader: Client, { from, to, amount, options }: Transfer): Promise<Send> {
+  const [payer, payee] = await reader.snapshot<number>([from, to], { timeoutMs: options.timeoutMs });
+  const [debited, credited] = balancesAfter(amount, payer!.value, payee!.value);
+  return (client) =>
+    client
+      .atomic()
+      .check(from, expectationOf(payer!))
+      .check(to, expectationOf(payee!))
+      .put(from, debited)
+      .put(to, credited)
+      .commit(options);
+}
+
+function asFunction({ from, to, amount, options }: Transfer): Send {
+  return (client) =>
+    client.transaction(async (tx) => {
+      const [payer, payee] = await Promise.all([tx.get<number>(from), tx.get<number>(to)]);
+      const [debited, credited] = balancesAfter(amount, payer.value, payee.value);
+      tx.put(from, debited);
+      tx.put(to, credited);
+    }, options);
+}
+
+function balancesAfter(amount: number, payer = OPENING_BALANCE, payee = OPENING_BALANCE): [number, number] {
+  const paid = Math.min(amount, payer);
+  return [payer - paid, payee + paid];
+}
+
+function expectationOf({ found, version }: Pick<GetResult, 'found' | 'version'>): string {
+  return found ? version! : 'absent';
+}

@@ -1,0 +1,146 @@
+/** The keys' states during the serializability search. Every change can be undone. */
+import { SeededRandom } from '../../measure/seeded-random.js';
+import { isRequired, mayMeet, versionId, type Condition, type KeyState, type Step } from './step.js';
+
+/** Why a step cannot run now. */
+export interface Obstacle {
+  readonly state: KeyState;
+  /** Undefined if the step would overwrite a version that another call has yet to observe. */
+  readonly unmet?: Condition;
+}
+
+interface VersionUse {
+  /** The number of remaining required steps that observe the version. */
+  observers: number;
+  hasWriter: boolean;
+  /** True once the key has had the version. It can never get it again. */
+  occurred: boolean;
+}
+
+const HALF_HASH = 2 ** 26;
+const HASH_RANGE = HALF_HASH ** 2;
+/** The version of a key that was never written, which no call can observe. */
+const UNWRITTEN = '';
+
+export class ModelStore {
+  /** A Zobrist hash of the keys' states and the required steps that have run. */
+  hash = 0;
+  readonly #states = new Map<string, KeyState>();
+  readonly #uses = new Map<KeyState | Condition, VersionUse>();
+  /** Caches the results of `#asObserved`, so that backtracking does not add states. */
+  readonly #observed = new Map<Condition, readonly KeyState[]>();
+  readonly #codes = new Map<KeyState | Step | string, number>();
+  readonly #random = new SeededRandom(1);
+
+  constructor(
+    steps: readonly Step[],
+    private readonly undoLog: (() => void)[],
+  ) {
+    const uses = new Map<string, VersionUse>();
+    const register = (part: KeyState | Condition): VersionUse | undefined => {
+      const [{ key }, id] = [part, versionId(part)];
+      if (!this.#states.has(key)) this.#states.set(key, { key, value: null, version: UNWRITTEN });
+      if (id === undefined) return undefined;
+      const use = uses.get(id) ?? { observers: 0, hasWriter: false, occurred: false };
+      uses.set(id, use);
+      this.#uses.set(part, use);
+      return use;
+    };
+    for (const step of steps) {
+      for (const use of step.writes.map(register)) if (use) use.hasWriter = true;
+      for (const use of step.conditions.map(register)) if (use && isRequired(step)) use.observers += 1;
+    }
+  }
+
+  obstacleTo(step: Step): Obstacle | undefined {
+    const unmet = step.conditions.find((condition) => !this.meets(this.#stateOf(condition), condition));
+    if (unmet !== undefined) return { state: this.#stateOf(unmet), unmet };
+    for (const write of step.writes) {
+      const own = step.conditions.find(({ key, version }) => key === write.key && version !== undefined);
+      const state = own === undefined ? this.#stateOf(write) : this.#asObserved(own);
+      if ((this.#uses.get(state)?.observers ?? 0) > (own !== undefined && isRequired(step) ? 1 : 0)) return { state };
+    }
+    return undefined;
+  }
+
+  meets(state: KeyState, condition: Condition): boolean {
+    if (!mayMeet(state, condition)) return false;
+    const use = state.version === undefined ? this.#uses.get(condition) : undefined;
+    if (use === undefined) return true;
+    return !use.hasWriter && !use.occurred && (state.value === null || condition.version !== condition.notVersion);
+  }
+
+  /** Whether the step can run now without writing a key or deciding which version it has. */
+  isPlainRead({ conditions, writes }: Step): boolean {
+    return writes.length === 0 && conditions.every((one) => !this.#assigns(one) && mayMeet(this.#stateOf(one), one));
+  }
+
+  /** Whether the step needs a version that has been overwritten. */
+  isObsolete({ conditions }: Step): boolean {
+    return conditions.some(
+      (one) => this.#uses.get(one)?.occurred === true && this.#stateOf(one).version !== one.version,
+    );
+  }
+
+  apply(step: Step): void {
+    const { hash } = this;
+    for (const condition of step.conditions) if (this.#assigns(condition)) this.#set(this.#asObserved(condition));
+    for (const write of step.writes) this.#set(write);
+    const observed = isRequired(step) ? step.conditions.flatMap((one) => this.#uses.get(one) ?? []) : [];
+    for (const use of observed) use.observers -= 1;
+    if (isRequired(step)) this.#addToHash(this.#codeOf(step));
+    this.undoLog.push(() => {
+      this.hash = hash;
+      for (const use of observed) use.observers += 1;
+    });
+  }
+
+  #stateOf({ key }: KeyState | Condition): KeyState {
+    return this.#states.get(key)!;
+  }
+
+  #assigns(condition: Condition): boolean {
+    return condition.version !== undefined && this.#stateOf(condition).version === undefined;
+  }
+
+  /** Returns the key's state with the version that the condition names. */
+  #asObserved(condition: Condition): KeyState {
+    const state = this.#stateOf(condition);
+    if (state.version !== undefined) return state;
+    const known = this.#observed.get(condition) ?? [];
+    const same = known.find(({ value, expires }) => value === state.value && expires === state.expires);
+    if (same !== undefined) return same;
+    const observed = { ...state, version: condition.version };
+    this.#observed.set(condition, [...known, observed]);
+    this.#uses.set(observed, this.#uses.get(condition)!);
+    return observed;
+  }
+
+  #set(state: KeyState): void {
+    const [before, use] = [this.#stateOf(state), this.#uses.get(state)];
+    const occurred = use?.occurred ?? false;
+    this.#addToHash(HASH_RANGE - this.#codeOf(before));
+    this.#addToHash(this.#codeOf(state));
+    this.#states.set(state.key, state);
+    if (use) use.occurred = true;
+    this.undoLog.push(() => {
+      this.#states.set(state.key, before);
+      if (use) use.occurred = occurred;
+    });
+  }
+
+  #addToHash(code: number): void {
+    this.hash = (this.hash + code) % HASH_RANGE;
+  }
+
+  /** Equivalent states get the same code. */
+  #codeOf(part: KeyState | Step | string): number {
+    let code = this.#codes.get(part);
+    if (code !== undefined) return code;
+    if (typeof part === 'object' && 'key' in part)
+      code = this.#codeOf(JSON.stringify(part.isUnread === true ? { ...part, value: '' } : part));
+    else code = this.#random.below(HALF_HASH) * HALF_HASH + this.#random.below(HALF_HASH);
+    this.#codes.set(part, code);
+    return code;
+  }
+}

@@ -1,0 +1,72 @@
+/** Prepares a history with transactions for the checkers, most of which look at one key at a time. */
+import type { HistoryItem } from '../../history.js';
+import {
+  isConditional,
+  isLinearizable,
+  isTransactional,
+  keysOf,
+  mayHaveApplied,
+  type Operation,
+} from '../operation.js';
+import { outcomesOf, type Outcomes } from './outcomes.js';
+
+export interface SplitHistory extends Outcomes {
+  readonly singles: readonly Operation[];
+  /** The single-key calls, and one operation for each key that a transaction wrote or a snapshot read. */
+  readonly perKey: readonly Operation[];
+  /** The keys of transactions, except those with LWW writes. */
+  readonly isolated: ReadonlySet<string>;
+  /** The isolated keys that a commit may have written. Only the serializability checker can order their calls. */
+  readonly committed: ReadonlySet<string>;
+}
+
+export function splitHistory(operations: readonly Operation[]): SplitHistory {
+  const outcomes = outcomesOf(operations);
+  const singles = operations.filter((one) => !isTransactional(one));
+  const isolated = new Set(outcomes.transactions.flatMap(keysOf));
+  if (isolated.size > 0) for (const key of keysWithLwwWrites(operations)) isolated.delete(key);
+  const parts = outcomes.transactions.flatMap((one) =>
+    (one.items ?? []).flatMap((item) => partOf(one, item, isolated.has(item.key)) ?? []),
+  );
+  const committed = new Set(parts.filter((one) => mayHaveApplied(one) && isolated.has(one.key)).map(({ key }) => key));
+  const perKey = [...singles, ...parts].sort((a, b) => a.start - b.start);
+  return { ...outcomes, singles, perKey, isolated, committed };
+}
+
+/** An unanswered plain write has no receipt, so it counts if the key's other receipts show that it may be LWW. */
+function keysWithLwwWrites(operations: readonly Operation[]): string[] {
+  const allowsLww = ({ receipt }: Operation): boolean =>
+    receipt?.afterLatencyWrite === true || (receipt?.policy ?? 'PC/EC') !== 'PC/EC';
+  const suspected = new Set(operations.filter(allowsLww).flatMap(keysOf));
+  return operations
+    .filter((one) => !isTransactional(one) && mayHaveApplied(one) && !isConditional(one) && !one.named)
+    .filter((one) => (one.outcome === 'ok' ? !isLinearizable(one) : suspected.has(one.key)))
+    .map(({ key }) => key);
+}
+
+function partOf(transaction: Operation, item: HistoryItem, isIsolated: boolean): Operation | undefined {
+  const { key, value, version, expect, ttlMs = 0 } = item;
+  if (value === undefined) return undefined;
+  const { kind, index, start, end, startMs, endMs, outcome, receipt, session, final } = transaction;
+  const process = `${transaction.process} (${kind} ${index + 1})`;
+  const part = {
+    process,
+    key,
+    index,
+    start,
+    end,
+    startMs,
+    endMs,
+    outcome,
+    receipt,
+    session,
+    final,
+    ttlMs,
+    named: false,
+  };
+  if (kind === 'snapshot') return { ...part, kind: 'get', value, version };
+  const write: Operation = value === null ? { ...part, kind: 'delete' } : { ...part, kind: 'put', value };
+  if (isIsolated || outcome === 'fail') return { ...write, expect };
+  // An LWW write can erase the lock, and with it the transaction's write to this key.
+  return { ...write, outcome: 'unknown', end: Infinity, receipt: undefined };
+}

@@ -1,0 +1,84 @@
+/** Records each commit, snapshot and look-up that a client sends. */
+import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
+import type { TransactionRequest, TransactionWaiter } from '../../src/client/calls/dispatch.js';
+import { toGetResult, toReceipt } from '../../src/client/results.js';
+import { FulcrumError } from '../../src/core/errors.js';
+import { formatVersion } from '../../src/core/register/version.js';
+import type { MutateReply, PageReply, Reply } from '../../src/core/request.js';
+import { formatTransactionHandle } from '../../src/core/transaction/transaction-handle.js';
+import { snapshotIn } from '../../src/core/transaction/transaction-replies.js';
+import type { TransactionItem } from '../../src/core/register/transaction.js';
+import { labelOf, withoutVersion, type HistoryWriter } from '../history-writer.js';
+import type { HistoryItem, HistoryReceipt } from '../history.js';
+
+const codec = new MsgpackValueCodec();
+
+/** Records the invocation, and returns a waiter that records the completion. */
+export function beginTransaction(writer: HistoryWriter, request: TransactionRequest): TransactionWaiter {
+  const { action } = request.transaction;
+  if (action === 'snapshot') return beginSnapshot(writer, request);
+  return action === 'resolve' ? beginResolve(writer, request) : beginCommit(writer, request);
+}
+
+function beginCommit(writer: HistoryWriter, { transaction, name }: TransactionRequest): TransactionWaiter {
+  const { action, items } = transaction;
+  const named = name === null ? {} : { op: name, named: true };
+  const begun = writer.begin('', 'commit', {
+    items: items.map(itemOf),
+    ...(action === 'commit' ? {} : { retried: true }),
+    // A validation does not use up its idempotency key. The key matters only if the reply is a replay.
+    ...(action === 'validate' ? {} : named),
+  });
+  return {
+    resolve(reply) {
+      const receipt = receiptOf(reply as MutateReply);
+      begun.succeededWith({ receipt, ...(receipt.replayed === true ? named : {}) });
+    },
+    reject(error) {
+      const { code, key, operation } = error;
+      if (code === 'CONDITION_FAILED' && key !== undefined) begun.failed(error, { failedKey: key });
+      else begun.failed(error, name === null && operation !== undefined ? { op: operation } : {});
+    },
+  };
+}
+
+function beginSnapshot(writer: HistoryWriter, { transaction }: TransactionRequest): TransactionWaiter {
+  const begun = writer.begin('', 'snapshot', { items: transaction.items.map(itemOf) });
+  const resolve = (reply: Reply): void => {
+    const snapshot = snapshotIn(reply as PageReply);
+    const items: HistoryItem[] = [];
+    for (const { key } of transaction.items) {
+      const found = snapshot.values.get(key);
+      const read = found && toGetResult(key, found, codec);
+      if (read instanceof FulcrumError) return begun.failed(read);
+      items.push(
+        read === undefined ? { key, value: null } : { key, value: labelOf(read.value), version: read.version },
+      );
+    }
+    begun.succeededWith({ items, receipt: receiptOf(snapshot) });
+  };
+  return { resolve, reject: begun.failed };
+}
+
+function beginResolve(writer: HistoryWriter, { name, slot, id }: TransactionRequest): TransactionWaiter {
+  const begun = writer.begin('', 'resolve', { op: name ?? formatTransactionHandle({ slot, id: id! }) });
+  return {
+    resolve: (reply) => begun.succeededWith({ applied: true, receipt: receiptOf(reply as MutateReply) }),
+    reject(error) {
+      const last = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
+      if (last.code === 'CONDITION_FAILED') begun.succeededWith({ applied: false });
+      else begun.failed(last);
+    },
+  };
+}
+
+function itemOf({ key, expect, write }: TransactionItem): HistoryItem {
+  const check = expect === null ? { key } : { key, expect: expect === 'absent' ? expect : formatVersion(expect) };
+  if (write === null) return check;
+  const { value, encoding, ttlMs } = write;
+  return { ...check, value: value && labelOf(codec.decode(value, encoding)), ...(ttlMs > 0 ? { ttlMs } : {}) };
+}
+
+function receiptOf({ receipt, serverMicros }: Pick<MutateReply, 'receipt' | 'serverMicros'>): HistoryReceipt {
+  return withoutVersion(toReceipt(receipt, undefined, serverMicros));
+}

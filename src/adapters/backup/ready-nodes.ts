@@ -1,0 +1,131 @@
+/** Finds the nodes that can serve a backup, and keeps an Admin connection to each. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { isAccessDenied, type FulcrumError } from '../../core/errors.js';
+import { Ring } from '../../core/ring.js';
+import type { AdminCalls, NodeReport } from '../../ports/admin.js';
+
+/** A connection and the status of the node that it reached. */
+interface Reached {
+  readonly calls: AdminCalls;
+  readonly report: NodeReport;
+}
+
+/** How long a backup retries without progress, for example while too few of a key's replicas are running. */
+export const RETRY_TIMEOUT_MS = 30_000;
+const STATUS_TIMEOUT_MS = 2_000;
+const PAUSE_MS = 250;
+/** How often to connect through a load balancer in search of the nodes, per node of the cluster. */
+const DIALS_PER_NODE = 6;
+
+export class ReadyNodes {
+  /** The connections to the nodes that were ready at the last refresh, by node name. */
+  ready: ReadonlyMap<string, AdminCalls> = new Map();
+  readonly #calls = new Map<string, AdminCalls>();
+  /** Connections through the entry addresses, to nodes whose own address is unreachable. */
+  readonly #indirect = new Set<AdminCalls>();
+
+  #ring = new Ring({ nodes: [], replicas: 0 });
+  #refreshing: Promise<void> | undefined;
+  #isClosed = false;
+  /** A node's rejection of the credentials during the current refresh. */
+  #denial: FulcrumError | undefined;
+
+  /**
+   * @param addresses - seed nodes; the other nodes are discovered when needed
+   * @param entries - addresses that may lead to any node, such as a load balancer's
+   */
+  constructor(
+    private addresses: readonly string[],
+    private readonly open: (address: string) => AdminCalls,
+    private readonly entries: readonly string[] = [],
+  ) {}
+
+  /** Closes the connections. Calls in flight fail without a retry. */
+  close(): void {
+    this.#isClosed = true;
+    for (const calls of [...this.#calls.values(), ...this.#indirect]) calls.close();
+  }
+
+  /** Returns the key's ready replicas, in ring order. */
+  replicasOf(key: string): string[] {
+    return this.ready.size === 0 ? [] : this.#ring.replicasOf(key).filter((id) => this.ready.has(id));
+  }
+
+  /** Looks for the nodes, unless some are known. */
+  async discover(): Promise<void> {
+    if (this.ready.size === 0) await this.#refresh();
+  }
+
+  /** Waits briefly and looks for the nodes again. Throws `problem` if the connections have been closed. */
+  async recoverFrom(problem: Error): Promise<void> {
+    await pause(PAUSE_MS);
+    if (this.#isClosed) throw problem;
+    await this.#refresh();
+  }
+
+  #refresh(): Promise<void> {
+    return (this.#refreshing ??= this.#refreshNodes().finally(() => (this.#refreshing = undefined)));
+  }
+
+  /** Refreshes the hash ring and the set of ready nodes. Throws if every node that answers denies access. */
+  async #refreshNodes(): Promise<void> {
+    const direct = await this.#reach(this.addresses.map((address) => this.#callsTo(address)));
+    const reached = await this.#reachOthers(direct);
+    const known = reached[0]?.report;
+    const denial = this.#denial;
+    this.#denial = undefined;
+    if (known === undefined && denial !== undefined) throw denial;
+    if (known === undefined) return;
+    this.addresses = known.nodes.map(({ address }) => address);
+    this.#ring = new Ring({
+      ...known.members,
+      nodes: known.nodes.map(({ id }) => id),
+      replicas: known.replicas,
+      lost: [],
+    });
+    this.ready = new Map(reached.filter(({ report }) => report.ready).map(({ calls, report }) => [report.node, calls]));
+  }
+
+  /**
+   * Adds the nodes that can be reached only through an entry address. A load balancer chooses a node for each
+   * connection, so this connects repeatedly and keeps one connection per node.
+   */
+  async #reachOthers(direct: readonly Reached[]): Promise<Reached[]> {
+    const reached = new Map<string, Reached>();
+    const add = (some: readonly Reached[]): void => {
+      for (const one of some) if (!reached.has(one.report.node)) reached.set(one.report.node, one);
+    };
+    add([...direct, ...(await this.#reach([...this.#indirect]))]);
+    const members = (): number => [...reached.values()][0]?.report.nodes.length ?? Infinity;
+    for (const entry of this.entries.filter((address) => !this.addresses.includes(address))) {
+      for (let dials = 0; reached.size < members() && dials < DIALS_PER_NODE * members(); dials += 1) {
+        if (this.#isClosed) break;
+        const calls = this.open(entry);
+        this.#indirect.add(calls);
+        const answered = await this.#reach([calls]);
+        if (answered.length === 0) break;
+        add(answered);
+      }
+    }
+    const used = new Set([...reached.values()].map(({ calls }) => calls));
+    for (const calls of this.#indirect) if (!used.has(calls) && this.#indirect.delete(calls)) calls.close();
+    return [...reached.values()];
+  }
+
+  /** Asks each connection for its node's status, and omits those that fail. */
+  async #reach(connections: readonly AdminCalls[]): Promise<Reached[]> {
+    const asked = connections.map(async (calls) => ({ calls, report: await calls.status(STATUS_TIMEOUT_MS) }));
+    const reached: Reached[] = [];
+    for (const answer of await Promise.allSettled(asked)) {
+      if (answer.status === 'fulfilled') reached.push(answer.value);
+      else if (isAccessDenied(answer.reason)) this.#denial = answer.reason;
+    }
+    return reached;
+  }
+
+  #callsTo(address: string): AdminCalls {
+    const calls = this.#calls.get(address) ?? this.open(address);
+    this.#calls.set(address, calls);
+    return calls;
+  }
+}

@@ -1,0 +1,166 @@
+/** Converts the messages of the unary Commit, Snapshot and ResolveTransaction calls. */
+import { randomInt } from 'node:crypto';
+import { WRITE_RESTARTS_MAX } from '../../../core/defaults.js';
+import { invalidArgument, messageOf } from '../../../core/errors.js';
+import { utf8Length } from '../../../core/limits.js';
+import { makeOperation } from '../../../core/register/operation.js';
+import { formatVersion, NO_VERSION } from '../../../core/register/version.js';
+import type { ErrorReply, MutateReply, MutateRequest, PageReply, Reply } from '../../../core/request.js';
+import { SLOT_COUNT, slotKey, slotNumber } from '../../../core/transaction/slot.js';
+import { formatTransactionHandle, parseTransactionHandle } from '../../../core/transaction/transaction-handle.js';
+import { transactionProblem } from '../../../core/transaction-limits.js';
+import { failedKeyOf, snapshotIn } from '../../../core/transaction/transaction-replies.js';
+import {
+  TRANSACTION_KEYS_MAX,
+  transactionOf,
+  type Transaction,
+  type TransactionItem,
+} from '../../../core/register/transaction.js';
+import { CodecError } from '../../wire/codec-error.js';
+import { statusOf, type CallStatus } from '../grpc-errors.js';
+import { JSON_BYTES_MAX, jsonFromStored } from './unary-json.js';
+import {
+  expectationOf,
+  getReplyMessage,
+  receiptMessage,
+  storedValueOf,
+  timeoutOf,
+  type Minter,
+  type UnaryPut,
+} from './unary-messages.js';
+import type { NewWriteDeps } from './unary-new-write.js';
+import { timeout } from '../../../core/refusals.js';
+
+interface UnaryItem extends Pick<UnaryPut, 'key' | 'ifAbsent' | 'ifVersion' | 'encoding' | 'ttlMs'> {
+  readonly value?: Uint8Array;
+  readonly delete?: boolean;
+}
+
+/** The combined fields of the three requests. */
+export interface UnaryTransaction {
+  readonly items: readonly UnaryItem[];
+  readonly keys: readonly string[];
+  readonly operationId?: string;
+  readonly operationName?: string;
+  readonly timeoutMs: number;
+}
+
+export function commitRequest(message: UnaryTransaction, minter: Minter): MutateRequest {
+  checkCount('items', message.items);
+  return requestOf(message, transactionOf('commit', message.items.map(itemOf)), minter);
+}
+
+export function snapshotRequest(message: UnaryTransaction, minter: Minter): MutateRequest {
+  checkCount('keys', message.keys);
+  const items = message.keys.map((key) => ({ key, expect: null, write: null }));
+  return requestOf(message, transactionOf('snapshot', items), minter);
+}
+
+export function resolveRequest(message: UnaryTransaction, minter: Minter): MutateRequest {
+  if ((message.operationId === '') === (message.operationName === ''))
+    throw new CodecError('set exactly one of operation_id and operation_name');
+  return requestOf(message, transactionOf('resolve', []), minter);
+}
+
+/** If `isNew`, no other attempt can have the operation's id, so the commit gets another one after TOO_OLD. */
+export function executeCommit(
+  { execute, mint }: NewWriteDeps,
+  { request, isNew }: { readonly request: MutateRequest; readonly isNew: boolean },
+  answer: (error: CallStatus | null, message?: object) => void,
+): void {
+  const deadlineMs = performance.now() + request.timeoutMs;
+  const attempt = (restarts: number, id = mint(request.key)): void => {
+    const timeoutMs = Math.ceil(deadlineMs - performance.now());
+    execute({ ...request, operation: { ...request.operation, id }, timeoutMs }, (reply: Reply) => {
+      // The slot does not record a named commit under this id, so a look-up by id would report it as not applied.
+      const operationId = request.name === null ? formatTransactionHandle({ slot: slotNumber(request.key)!, id }) : '';
+      if (reply.kind !== 'error') return answer(null, { receipt: receiptMessage(reply as MutateReply), operationId });
+      if (isNew && reply.error.code === 'TOO_OLD' && restarts < WRITE_RESTARTS_MAX) return attempt(restarts + 1);
+      const key = failedKeyOf(request.operation.mutation as Transaction, reply);
+      answer(statusOf({ ...reply, error: { ...reply.error, key } }, operationId));
+    });
+  };
+  attempt(0, request.operation.id);
+}
+
+/** A snapshot travels as a write, but changes nothing, so it has no unknown outcome. */
+export function asReadError(reply: ErrorReply): ErrorReply {
+  return reply.error.definite ? reply : timeout('the snapshot did not complete');
+}
+
+/** Lists the keys in request order. Throws INVALID_ARGUMENT if the values cannot be sent as JSON. */
+export function snapshotReplyMessage(
+  page: PageReply,
+  keys: readonly string[],
+  asJson: boolean,
+): { message: object; bytes: number } {
+  const { values, ...timing } = snapshotIn(page);
+  let bytes = 0;
+  const items = keys.map((key) => {
+    const read = values.get(key);
+    if (read === undefined) return { key };
+    const converts = asJson && read.encoding === 'msgpack';
+    const value = converts ? jsonOf(key, read.value!) : read.value!;
+    bytes += utf8Length(key) + value.length;
+    if (bytes > JSON_BYTES_MAX)
+      throw invalidArgument(`The snapshot exceeds ${JSON_BYTES_MAX} bytes as JSON. Read it without accept_encoding.`);
+    const { encoding, expiresAtMs } = getReplyMessage(read);
+    return {
+      key,
+      found: true,
+      value,
+      encoding: converts ? 'JSON' : encoding,
+      version: formatVersion(read.version),
+      expiresAtMs,
+    };
+  });
+  return { message: { items, receipt: receiptMessage({ ...timing, version: NO_VERSION }) }, bytes };
+}
+
+function jsonOf(key: string, stored: Uint8Array): Uint8Array {
+  try {
+    return jsonFromStored(stored);
+  } catch (cause) {
+    throw invalidArgument(`The snapshot failed at ${JSON.stringify(key)}. ${messageOf(cause)}`, cause);
+  }
+}
+
+/** The operation ID contains the slot, so that every retry and look-up uses the same one, through any node. */
+function requestOf(message: UnaryTransaction, transaction: Transaction, minter: Minter): MutateRequest {
+  const problem = transactionProblem(transaction);
+  if (problem !== undefined) throw new CodecError(problem);
+  const { operationId = '', operationName = '' } = message;
+  const known = parseTransactionHandle(operationId);
+  if (operationId !== '' && known === undefined)
+    throw new CodecError('operation_id was not issued for a transaction; leave it empty for a new one');
+  const key = slotKey(known?.slot ?? randomInt(SLOT_COUNT));
+  const operation = makeOperation(known?.id ?? minter.mint(key), 'consensus', transaction);
+  return {
+    kind: 'mutate',
+    key,
+    level: 'QUORUM',
+    operation,
+    name: operationName || null,
+    timeoutMs: timeoutOf(message),
+  };
+}
+
+function checkCount(field: string, { length }: readonly unknown[]): void {
+  if (length === 0 || length > TRANSACTION_KEYS_MAX)
+    throw new CodecError(`the request must have 1 to ${TRANSACTION_KEYS_MAX} ${field}, not ${length}`);
+}
+
+function itemOf(item: UnaryItem): TransactionItem {
+  const { key, value, encoding, ttlMs } = item;
+  try {
+    const expect = expectationOf(item);
+    if (value !== undefined && item.delete === true) throw new CodecError('value and delete contradict each other');
+    if (value !== undefined) return { key, expect, write: storedValueOf({ value, encoding }, ttlMs) };
+    if (ttlMs !== 0) throw new CodecError('ttl_ms needs a value');
+    if (item.delete === true) return { key, expect, write: { value: null, encoding: 'bytes', ttlMs } };
+    if (expect === null) throw new CodecError('set a condition, a value or delete');
+    return { key, expect, write: null };
+  } catch (cause) {
+    throw new CodecError(`the item ${JSON.stringify(key.slice(0, 200))} is invalid: ${messageOf(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,14 @@
+/** Combines what the nodes report about transactions, for `fulcrum status` and `fulcrum transactions`. */
+import type { TransactionStatus } from '../../core/members/membership-config.js';
+
+export const TRANSACTION_LINES: Readonly<Record<TransactionStatus, string>> = {
+  enabled: 'transactions are enabled',
+  automatic: 'transactions are available',
+  disabled: 'transactions are disabled; after the upgrade, run: npx fulcrum transactions --enable',
+};
+
+/** `reported` has one entry for each node that answered. Older nodes report nothing. */
+export function transactionStatusOf(reported: readonly (string | undefined)[]): TransactionStatus {
+  if (reported.includes('enabled')) return 'enabled';
+  return reported.every((status) => status === 'automatic') ? 'automatic' : 'disabled';
+}

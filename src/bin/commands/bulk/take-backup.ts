@@ -1,0 +1,206 @@
+/** Copies a running cluster to a backup folder or to standard output. */
+import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { backupOf } from '../../../adapters/backup/backup-files.js';
+import { manifestIn, saveBackup } from '../../../adapters/backup/backup-folder.js';
+import { MANIFEST_FILE, unpackManifest, type Manifest } from '../../../adapters/backup/manifest.js';
+import type { BackupEntry, BackupFile } from '../../../adapters/backup/part-files.js';
+import { RateLimit } from '../../../adapters/backup/rate-limit.js';
+import { ReadyNodes } from '../../../adapters/backup/ready-nodes.js';
+import { RecordReader } from '../../../adapters/backup/record-reader.js';
+import { SlotMarks, UntrackedTransactions } from '../../../adapters/backup/slot-marks.js';
+import { toTar } from '../../../adapters/backup/tar.js';
+import { TransactionTracker } from '../../../adapters/backup/transaction-tracker.js';
+import { AdminClient } from '../../../adapters/grpc/admin/admin-client.js';
+import { systemClock } from '../../../adapters/system/system-clock.js';
+import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
+import { FulcrumError, invalidArgument } from '../../../core/errors.js';
+import { USERS_KEY } from '../../../core/permissions.js';
+import { MARK_LIFETIME_MS } from '../../../core/transaction/slot.js';
+import type { Client } from '../../../index.js';
+import type { NodesOptions } from '../../arguments.js';
+import { locateNodes } from '../../cluster/locate-cluster.js';
+import { STOP_SIGNALS } from '../../stop-signals.js';
+import type { Output } from '../../terminal/output.js';
+import { startProgress, type Progress } from '../../terminal/progress.js';
+
+export interface TakeOptions extends NodesOptions {
+  /** Read rate limit in bytes per second. */
+  readonly rate?: number;
+  readonly level?: 'QUORUM' | 'ALL';
+  /** Whether to include each transaction wholly or not at all. */
+  readonly atomic: boolean;
+}
+
+/**
+ * How long a backup waits for a slow node to list its keys. That node may hold the only copy of a write at level ONE.
+ */
+const STRAGGLER_GRACE_MS = 5_000;
+/** How often a backup to a folder starts again after it has lost track of transactions. */
+const RESTARTS_MAX = 2;
+/** How long an interrupted backup tries to remove its marks. */
+const CLEAN_UP_MS = 2_000;
+
+type Pages = AsyncIterable<readonly BackupEntry[]>;
+
+interface Saved {
+  readonly manifest: Manifest;
+  readonly written: { readonly parts: number; readonly bytes: number };
+}
+
+export async function takeBackup(client: Client, to: string, options: TakeOptions, output: Output): Promise<Saved> {
+  const cluster = client.cluster.name;
+  // Ignore a corrupt manifest: the new backup overwrites it.
+  const before = to === '-' ? undefined : await manifestIn(to).catch(() => undefined);
+  if (before !== undefined && before.cluster !== cluster) {
+    const message = `${to} holds a backup of cluster ${before.cluster}, not of ${cluster}. Nothing was changed. Choose another folder.`;
+    throw invalidArgument(message);
+  }
+  const { nodes: given, ...credentials } = await locateNodes(options);
+  const addresses = client.cluster.nodes.map(({ address }) => address);
+  const nodes = new ReadyNodes(addresses, (one) => new AdminClient(one, new MsgpackValueCodec(), credentials), given);
+  try {
+    for (let restarts = 0; ; restarts += 1) {
+      try {
+        return await save(client, nodes, to, options, output);
+      } catch (error) {
+        if (!(error instanceof UntrackedTransactions) || to === '-' || restarts === RESTARTS_MAX) throw error;
+        output.note(`${error.why}. Starting again; unchanged parts are reused.`);
+      }
+    }
+  } finally {
+    nodes.close();
+  }
+}
+
+async function save(
+  client: Client,
+  nodes: ReadyNodes,
+  to: string,
+  options: TakeOptions,
+  output: Output,
+): Promise<Saved> {
+  const missing = new Set<string>();
+  const onMissing = (node: string): void => void missing.add(node);
+  const reader = new RecordReader(nodes, onMissing);
+  const tracker = new TransactionTracker({
+    marks: new SlotMarks(nodes),
+    clock: systemClock,
+    read: (keys) => reader.read(keys),
+  });
+  const step = (title: string, pages: Pages): Pages =>
+    withProgress(title, options.level === 'ALL' ? fromAllNodes(pages, missing) : pages);
+  const stopListening = endOnSignal(tracker);
+  try {
+    if (options.atomic) await begin(tracker, output);
+    const limit = new RateLimit(options.rate);
+    const listing = client.listKeys({ graceMs: STRAGGLER_GRACE_MS, onMissing });
+    const entries = step(`backup ${to}`, tracker.guard(entriesOf(listing, reader, limit)));
+    const overrides = options.atomic
+      ? step(`backup ${to}: changes by transactions`, tracker.overrides(limit))
+      : undefined;
+    const cluster = client.cluster.name;
+    const capture = new ManifestCapture(backupOf({ cluster, entries, overrides, clock: () => reader.clock, missing }));
+    if (to === '-') await pipeline(toTar(capture.files()), process.stdout, { end: false });
+    const written = to === '-' ? undefined : await saveBackup(to, capture.files());
+    const manifest = capture.manifest!;
+    return { manifest, written: written ?? { parts: manifest.parts.length, bytes: manifest.bytes } };
+  } finally {
+    await tracker.end();
+    stopListening();
+  }
+}
+
+async function begin(tracker: TransactionTracker, output: Output): Promise<void> {
+  let progress: Progress | undefined;
+  const onWait = (waitedMs: number): void => {
+    if (progress === undefined)
+      output.note(
+        `Waiting for another backup of this cluster. If it was killed, this takes up to ${MARK_LIFETIME_MS / 1_000} s.`,
+      );
+    progress ??= startProgress('waiting', undefined, 's', 1_000);
+    progress.update(waitedMs);
+  };
+  await tracker.begin(onWait).finally(() => progress?.stop());
+}
+
+/** Removes the marks before a signal ends the process, so that the next backup need not wait. Returns the undo. */
+function endOnSignal(tracker: TransactionTracker): () => void {
+  const stopListening = (): void => {
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    stopListening();
+    void Promise.race([tracker.end(), sleep(CLEAN_UP_MS)]).then(() =>
+      process.removeAllListeners(signal).kill(process.pid, signal),
+    );
+  };
+  for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
+  return stopListening;
+}
+
+async function* withProgress(title: string, pages: Pages): Pages {
+  const progress = startProgress(title, undefined, 'keys');
+  let keys = 0;
+  try {
+    for await (const page of pages) {
+      progress.update((keys += page.length));
+      yield page;
+    }
+  } finally {
+    progress.stop();
+  }
+}
+
+/** Passes backup files through and captures the manifest. */
+class ManifestCapture {
+  manifest: Manifest | undefined;
+
+  constructor(private readonly from: AsyncIterable<BackupFile>) {}
+
+  async *files(): AsyncGenerator<BackupFile> {
+    for await (const file of this.from) {
+      if (file.name === MANIFEST_FILE) this.manifest = unpackManifest(file.bytes);
+      yield file;
+    }
+  }
+}
+
+/** Yields the records to back up, in batches: first the user accounts, then every key. Prefetches one batch. */
+async function* entriesOf(
+  listing: AsyncIterable<readonly string[]>,
+  reader: RecordReader,
+  limit: RateLimit,
+): AsyncGenerator<readonly BackupEntry[]> {
+  const readAhead = (some: readonly string[]): Promise<readonly BackupEntry[]> => {
+    const entries = reader.read(some);
+    // Prevent an unhandled rejection: if listing the keys fails first, this prefetch is never awaited.
+    entries.catch(() => undefined);
+    return entries;
+  };
+  let reading = readAhead([USERS_KEY]);
+  const page = async (): Promise<readonly BackupEntry[]> => {
+    const entries = await reading;
+    await limit.admit(entries);
+    return entries;
+  };
+  for await (const listed of listing) {
+    yield await page();
+    reading = readAhead(listed);
+  }
+  yield await page();
+}
+
+/** Passes batches through, but throws UNAVAILABLE once any node is unreachable, so that the previous backup is kept. */
+async function* fromAllNodes<Page>(pages: AsyncIterable<Page>, nodes: ReadonlySet<string>): AsyncGenerator<Page> {
+  for await (const page of pages) {
+    if (nodes.size > 0) {
+      const missing = [...nodes].sort();
+      const message =
+        `A backup at ALL needs every node, but could not read from ${missing.join(', ')}. Any previous backup is unchanged. ` +
+        'Retry when all nodes are available, or omit --level to back up from a majority.';
+      throw new FulcrumError({ code: 'UNAVAILABLE', message, definite: true, retryable: true, missing });
+    }
+    yield page;
+  }
+}

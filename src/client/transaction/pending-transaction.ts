@@ -1,0 +1,161 @@
+/** One call of `client.transaction`: runs the function and commits, until the checks hold. */
+import { exponentialBackoffMs } from '../../core/backoff.js';
+import { FulcrumError, retryableRefusal } from '../../core/errors.js';
+import type { Receipt } from '../../core/receipt.js';
+import type { TransactionItem } from '../../core/register/transaction.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
+import { pause } from '../calls/aborts.js';
+import {
+  BACKOFF_MAX_MS,
+  BACKOFF_MIN_MS,
+  DEADLINE_GRACE_MS,
+  IMMEDIATE_RETRIES,
+  WRITE_RESERVE_MS,
+  WRITE_RESERVE_SHARE,
+} from '../update/retry-limits.js';
+import { ReservedReads, type ReadContext } from './reserved-reads.js';
+import { TransactionBuffer } from './transaction-buffer.js';
+import { Transaction } from './transaction.js';
+import type { Transactions } from './transactions.js';
+
+export interface TransactionContext extends ReadContext {
+  readonly codec: ValueCodec;
+  readonly transactions: Transactions;
+}
+
+/** The arguments of a call, validated and copied when the call is made. */
+export interface TransactionPlan {
+  readonly run: (tx: Transaction) => unknown;
+  readonly timeoutMs: number;
+  readonly attemptsMax: number;
+  readonly opId: string | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+interface Evaluated {
+  readonly outcome: { readonly value: unknown } | { readonly error: unknown };
+  readonly items: readonly TransactionItem[];
+}
+
+interface Committed {
+  readonly value: unknown;
+  /** Undefined if there was nothing to send. */
+  readonly receipt: Receipt | undefined;
+}
+
+export class PendingTransaction {
+  /** The caller's abort signal, set and cleared by `Aborts`. */
+  signal: AbortSignal | null = null;
+  readonly #deadlineMs: number;
+  readonly #interrupted: Promise<void>;
+  #notifyInterrupted!: () => void;
+  #interruption: FulcrumError | undefined;
+  #reads: ReservedReads;
+  #buffer: TransactionBuffer | undefined;
+
+  constructor(
+    private readonly context: TransactionContext,
+    private readonly plan: TransactionPlan,
+  ) {
+    this.#deadlineMs = context.clock.monotonicMs() + plan.timeoutMs;
+    this.#reads = new ReservedReads(context, this.#deadlineMs, plan.signal);
+    this.#interrupted = new Promise((resolve) => (this.#notifyInterrupted = resolve));
+  }
+
+  /** Ends the call with a definite error. A commit in flight reports its own timeout or abort instead. */
+  interrupt(error: FulcrumError): void {
+    this.#interruption ??= error;
+    this.#notifyInterrupted();
+  }
+
+  async run(): Promise<Committed> {
+    const { timeoutMs, attemptsMax } = this.plan;
+    const timer = this.context.clock.setTimer(timeoutMs + DEADLINE_GRACE_MS, () => this.interrupt(timedOut()));
+    try {
+      for (let attempts = 1; ; attempts += 1) {
+        const evaluated = await this.#unlessInterrupted(() => this.#evaluate());
+        const result = await this.#commit(evaluated.items);
+        if (!(result instanceof FulcrumError)) return this.#complete(evaluated, result);
+        if (result.key !== undefined) this.context.contended.mark(result.key);
+        if (attempts === attemptsMax) throw tooManyAttempts(attempts, result);
+        await this.#prepareRetry(evaluated.items, attempts);
+      }
+    } finally {
+      timer.cancel();
+      this.#buffer?.end();
+      this.#reads.release();
+    }
+  }
+
+  async #unlessInterrupted<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#interruption ?? (await Promise.race([this.#interrupted, work()]));
+    if (this.#interruption !== undefined) throw this.#interruption;
+    return result as T;
+  }
+
+  async #evaluate(): Promise<Evaluated> {
+    const { run } = this.plan;
+    const buffer = (this.#buffer = new TransactionBuffer(this.context, (key) => this.#reads.read(key)));
+    let outcome: Evaluated['outcome'];
+    try {
+      outcome = { value: await run(new Transaction(buffer)) };
+      buffer.end();
+      await buffer.validated();
+    } catch (error) {
+      buffer.end();
+      outcome = { error };
+    }
+    return { outcome, items: await buffer.items('value' in outcome) };
+  }
+
+  /** Returns the error of a failed check, and throws any other. */
+  async #commit(items: readonly TransactionItem[]): Promise<Receipt | FulcrumError | undefined> {
+    const { clock, transactions } = this.context;
+    const { opId, signal } = this.plan;
+    if (items.length === 0 && opId === undefined) return undefined;
+    const timeoutMs = Math.floor(this.#deadlineMs - clock.monotonicMs());
+    if (timeoutMs < Math.min(this.plan.timeoutMs * WRITE_RESERVE_SHARE, WRITE_RESERVE_MS)) throw timedOut();
+    const action = items.some(({ write }) => write !== null) ? 'try' : 'validate';
+    try {
+      return (await transactions.commit(items, { opId, signal, timeoutMs }, action)).receipt;
+    } catch (error) {
+      if (error instanceof FulcrumError && error.code === 'CONDITION_FAILED') return error;
+      throw error;
+    }
+  }
+
+  #complete({ outcome, items }: Evaluated, receipt: Receipt | undefined): Committed {
+    // Another call with this opId has committed, so this run's outcome was neither validated nor applied.
+    if (receipt?.replayed === true) return { value: undefined, receipt };
+    for (const { key, write } of items) this.context.contended.committed(key, write !== null);
+    if ('error' in outcome) throw outcome.error;
+    return { value: outcome.value, receipt };
+  }
+
+  async #prepareRetry(items: readonly TransactionItem[], attempts: number): Promise<void> {
+    const { clock, random, contended } = this.context;
+    const keys = items.filter(({ key, expect }) => expect !== null && contended.has(key)).map(({ key }) => key);
+    // The holder of a reservation can lose to a write that was prepared earlier, and then keeps its position.
+    const isRepeated = attempts % (IMMEDIATE_RETRIES + 1) === 0;
+    if (!isRepeated && keys.every((key) => this.#reads.has(key))) return this.#reads.forgetValues();
+    this.#reads.release();
+    this.#reads = new ReservedReads(this.context, this.#deadlineMs, this.plan.signal);
+    // Repeated conflicts come from writers that do not reserve keys.
+    const boundMs = exponentialBackoffMs(attempts - 1, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
+    if (isRepeated) await pause(clock, random.unit() * boundMs, undefined, this.#interrupted);
+    await this.#unlessInterrupted(() => this.#reads.reserveAll(keys));
+  }
+}
+
+function timedOut(): FulcrumError {
+  const message = 'the transaction ran out of time. Nothing was written by this call; try again, or raise timeoutMs';
+  return retryableRefusal('TIMEOUT', message);
+}
+
+function tooManyAttempts(attempts: number, cause: FulcrumError): FulcrumError {
+  const changed = cause.key === undefined ? 'a key that it read' : `the key ${JSON.stringify(cause.key)}`;
+  const message =
+    `the transaction gave up after attempt ${attempts}: ${changed} changed before the commit. ` +
+    'Nothing was written by this call; try again, or allow more attempts';
+  return new FulcrumError({ ...cause.toJSON(), message, retryable: true }, { cause });
+}

@@ -1,0 +1,121 @@
+import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
+import { FulcrumError, retryableRefusal } from '../../core/errors.js';
+import { majority } from '../../core/level.js';
+import { transactionsUnsupported } from '../../core/refusals.js';
+import { makeOperation, type Operation } from '../../core/register/operation.js';
+import type { ErrorReply, Reply, Request } from '../../core/request.js';
+import { slotKey } from '../../core/transaction/slot.js';
+import { formatTransactionHandle } from '../../core/transaction/transaction-handle.js';
+import { failedKeyOf } from '../../core/transaction/transaction-replies.js';
+import { transactionBytes } from '../../core/register/transaction.js';
+import { Call, type AttemptChannel } from '../call.js';
+import type { ClusterClock } from '../cluster-clock.js';
+import type { TransactionRequest, TransactionWaiter } from '../calls/dispatch.js';
+import type { Micros } from '../../core/register/ballot.js';
+import { newestTimeOf } from '../calls/calls.js';
+
+/** Sends a commit, a snapshot or a look-up to a replica of its slot. */
+export class TransactionCall extends Call {
+  readonly mutates: boolean;
+  readonly operation: string;
+  readonly level = 'QUORUM';
+  #operation: Operation | undefined;
+  #restarts = 0;
+
+  constructor(
+    private readonly asked: TransactionRequest,
+    deadlineMs: number,
+    private readonly waiter: TransactionWaiter,
+  ) {
+    const { action } = asked.transaction;
+    const mutates = action !== 'snapshot' && action !== 'validate';
+    const callClass = mutates ? 'write QUORUM' : 'get QUORUM';
+    super(slotKey(asked.slot), deadlineMs, transactionBytes(asked.transaction), null, callClass);
+    this.mutates = mutates;
+    this.operation = action === 'snapshot' || action === 'resolve' ? action : 'transaction';
+    if (action === 'resolve') this.traffic = 'outcome';
+  }
+
+  override get isNamed(): boolean {
+    return this.asked.name !== null || this.asked.id !== undefined;
+  }
+
+  override get waitsAtPrimary(): boolean {
+    return true;
+  }
+
+  override get keyCount(): number {
+    return this.asked.transaction.items.length;
+  }
+
+  override get reportedKey(): string {
+    return this.asked.transaction.items[0]?.key ?? '';
+  }
+
+  override get title(): string {
+    const { items } = this.asked.transaction;
+    if (items.length === 0) return this.operation;
+    const others = items.length > 1 ? ` and ${items.length - 1} more` : '';
+    return `${this.operation} of ${JSON.stringify(items[0]!.key)}${others}`;
+  }
+
+  override get resolveCall(): string {
+    return 'client.resolveTransaction(error.operation)';
+  }
+
+  override isSupportedBy(channel: AttemptChannel): boolean {
+    return channel.supportsTransactions;
+  }
+
+  override unsupported(): ErrorReply {
+    return transactionsUnsupported();
+  }
+
+  override failedKey(reply: ErrorReply): string | undefined {
+    return failedKeyOf(this.asked.transaction, reply);
+  }
+
+  request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
+    const { transaction, name, id } = this.asked;
+    const operation = (this.#operation ??= makeOperation(id ?? clock.mint(nowMs), 'consensus', transaction));
+    return { kind: 'mutate', key: this.key, level: this.level, operation, name, timeoutMs };
+  }
+
+  answer(reply: Reply): boolean {
+    if (reply.kind !== (this.operation === 'snapshot' ? 'page' : 'mutated')) return false;
+    this.waiter.resolve(reply);
+    return true;
+  }
+
+  fail(error: FulcrumError): void {
+    if (error.definite) return this.waiter.reject(error);
+    if (!this.mutates) {
+      const message = `the reads of the ${this.title} were not confirmed. Nothing was written by this call; try again`;
+      return this.waiter.reject(retryableRefusal('TIMEOUT', message));
+    }
+    const { name, slot } = this.asked;
+    const operation = name ?? (this.#operation && formatTransactionHandle({ slot, id: this.#operation.id }));
+    this.waiter.reject(new FulcrumError({ ...error.toJSON(), operation }, { cause: error.cause }));
+  }
+
+  override newestTimeIn(reply: Reply): Micros {
+    return newestTimeOf(reply);
+  }
+
+  override discardOperation(): void {
+    this.#operation = undefined;
+  }
+
+  override restartWithNewId(): boolean {
+    if (this.asked.id !== undefined || this.#restarts === WRITE_RESTARTS_MAX) return false;
+    this.#restarts += 1;
+    this.tries -= 1;
+    this.#operation = undefined;
+    this.last = null;
+    return true;
+  }
+
+  required(replicas: number): number {
+    return majority(replicas);
+  }
+}

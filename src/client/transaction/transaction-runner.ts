@@ -1,0 +1,71 @@
+/** The entry point of `client.transaction`: validates a call and tracks it until it ends. */
+import { checkOptions } from '../../core/option-names.js';
+import { Aborts } from '../calls/aborts.js';
+import { checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
+import { checkName } from '../calls/writes.js';
+import * as failures from '../failures.js';
+import { checkAttempts } from '../update/retry-limits.js';
+import { ContendedKeys } from './contended-keys.js';
+import { PendingTransaction, type TransactionContext, type TransactionPlan } from './pending-transaction.js';
+import { TRANSACTION, type TransactionOptions } from './types.js';
+
+const UNSENT = { title: 'transaction', mutates: true, isNamed: false, unresolved: 0 };
+
+export class TransactionRunner {
+  readonly #context: TransactionContext;
+  readonly #results = new Set<Promise<unknown>>();
+  readonly #aborts = new Aborts<PendingTransaction>((call, reason) => call.interrupt(failures.aborted(UNSENT, reason)));
+  #isClosed = false;
+
+  constructor(
+    private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
+    context: Omit<TransactionContext, 'contended'>,
+  ) {
+    this.#context = { ...context, contended: new ContendedKeys(context.clock) };
+  }
+
+  async run(run: TransactionPlan['run'], options: TransactionOptions): Promise<unknown> {
+    const plan = this.#plan(run, options);
+    const [{ signal }, { onReceipt }, { size }] = [plan, options, this.#results];
+    if (signal?.aborted === true) throw failures.aborted(UNSENT, signal.reason);
+    if (this.#isClosed) throw failures.clientIsClosed(UNSENT);
+    if (size >= this.settings.maxInFlight + this.settings.maxWaiting) throw failures.queueIsFull(UNSENT, size);
+    const pending = new PendingTransaction(this.#context, plan);
+    if (signal !== undefined) this.#aborts.watch(pending, signal);
+    const result = pending.run();
+    this.#results.add(result);
+    const { value, receipt } = await result.finally(() => {
+      this.#results.delete(result);
+      this.#aborts.unwatch(pending);
+    });
+    try {
+      if (receipt !== undefined) onReceipt?.(receipt);
+    } catch (error) {
+      // A rejection would tell the caller that a committed transaction has failed.
+      this.#context.clock.defer(() => {
+        throw error;
+      });
+    }
+    return value;
+  }
+
+  /** Refuses further transactions, and returns the results of the pending ones. */
+  close(): Promise<unknown>[] {
+    this.#isClosed = true;
+    return [...this.#results];
+  }
+
+  #plan(run: TransactionPlan['run'], options: TransactionOptions): TransactionPlan {
+    if (typeof run !== 'function') refuse('transaction takes a function, such as async (tx) => { … }');
+    checkOptions('transaction', options, TRANSACTION, this.#context.dispatch.warn);
+    const { opId, attempts, onReceipt, timeoutMs = this.settings.timeoutMs } = options;
+    if (onReceipt !== undefined && typeof onReceipt !== 'function') refuse('onReceipt must be a function');
+    return {
+      run,
+      timeoutMs: checkTimeout('timeoutMs', timeoutMs),
+      attemptsMax: checkAttempts(attempts),
+      opId: opId === undefined ? undefined : checkName(opId),
+      signal: signalOf(options),
+    };
+  }
+}

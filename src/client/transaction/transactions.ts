@@ -1,0 +1,152 @@
+/** Validates and sends a client's transactions (docs/transactions.md). */
+import { FulcrumError } from '../../core/errors.js';
+import { withoutNestedClaim } from '../../core/nested-failure.js';
+import { checkOptions } from '../../core/option-names.js';
+import { NO_BALLOT } from '../../core/register/ballot.js';
+import { isHandle } from '../../core/register/operation-id.js';
+import { formatVersion, NO_VERSION } from '../../core/register/version.js';
+import type { MutateReply, PageReply, Reply, ValueReply } from '../../core/request.js';
+import { SLOT_COUNT, slotKey } from '../../core/transaction/slot.js';
+import { parseTransactionHandle } from '../../core/transaction/transaction-handle.js';
+import { transactionProblem } from '../../core/transaction-limits.js';
+import { snapshotIn } from '../../core/transaction/transaction-replies.js';
+import { transactionOf, type TransactionAction, type TransactionItem } from '../../core/register/transaction.js';
+import type { Random } from '../../ports/random.js';
+import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
+import type { Dispatch, TransactionRequest } from '../calls/dispatch.js';
+import type { Engine } from '../calls/engine.js';
+import { RESOLVE } from '../calls/options.js';
+import { checkKey, refuse, signalOf } from '../calls/settings.js';
+import { checkName } from '../calls/writes.js';
+import { toGetResult, toReceipt, type GetResult } from '../results.js';
+import { TransactionCall } from './transaction-call.js';
+import type { CommitOptions, CommitResult, SnapshotOptions, TransactionResolution } from './types.js';
+import type { Warn } from '../../core/warnings.js';
+
+/** How many slots to try in search of one that is stored with a transaction's first key. */
+const SLOT_TRIES_MAX = 64;
+const ABSENT = { kind: 'value', value: null, encoding: 'bytes', version: NO_VERSION, accepted: NO_BALLOT } as const;
+
+interface TransactionsDeps {
+  readonly engine: Engine;
+  readonly dispatch: Dispatch;
+  readonly codec: ValueCodec;
+  readonly random: Random;
+}
+
+export class Transactions {
+  #lastSlot: number | undefined;
+
+  constructor(private readonly deps: TransactionsDeps) {}
+
+  get warn(): Warn {
+    return this.deps.dispatch.warn;
+  }
+
+  encode(value: unknown): EncodedValue {
+    return this.deps.dispatch.encode(value);
+  }
+
+  async commit(
+    items: readonly TransactionItem[],
+    options: CommitOptions,
+    action: Exclude<TransactionAction, 'snapshot' | 'resolve'> = 'commit',
+  ): Promise<CommitResult> {
+    const request = this.#requestOf(action, items, options.opId);
+    const onEnd = this.deps.dispatch.cache?.watchCommit(
+      items.filter(({ write }) => write !== null).map(({ key }) => key),
+    );
+    try {
+      const { receipt, serverMicros } = (await this.#send(request, options)) as MutateReply;
+      return { receipt: toReceipt(receipt, undefined, serverMicros) };
+    } catch (error) {
+      throw error instanceof FulcrumError ? withDeletionHint(error, items) : error;
+    } finally {
+      onEnd?.();
+    }
+  }
+
+  async snapshot(keys: readonly string[], options: SnapshotOptions): Promise<GetResult[]> {
+    checkOptions('snapshot', options, RESOLVE, this.warn);
+    const given: unknown = keys;
+    if (!Array.isArray(given)) refuse('snapshot takes an array of keys');
+    const asked = [...keys];
+    for (const key of asked) checkKey(key);
+    if (asked.length === 0) return [];
+    const items = [...new Set(asked)].map((key) => ({ key, expect: null, write: null }));
+    const { values, ...timing } = snapshotIn(
+      (await this.#send(this.#requestOf('snapshot', items), options)) as PageReply,
+    );
+    const absent: ValueReply = { ...ABSENT, ...timing };
+    return asked.map((key) => {
+      const result = toGetResult(key, values.get(key) ?? absent, this.deps.codec);
+      if (result instanceof Error) throw result;
+      return result;
+    });
+  }
+
+  async resolve(operation: string, options: SnapshotOptions): Promise<TransactionResolution> {
+    checkOptions('resolveTransaction', options, RESOLVE, this.warn);
+    try {
+      const { receipt, serverMicros } = (await this.#send(this.#lookUpOf(operation), options)) as MutateReply;
+      return { outcome: 'applied', receipt: toReceipt(receipt, undefined, serverMicros), reason: undefined };
+    } catch (error) {
+      if (!(error instanceof FulcrumError)) throw error;
+      const last = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
+      if (last.code === 'CONDITION_FAILED') return { outcome: 'notApplied', receipt: last.receipt, reason: undefined };
+      if (last.code !== 'TOO_OLD' && last.code !== 'OUTCOME_UNKNOWN') throw last;
+      return { outcome: 'unknown', receipt: undefined, reason: withoutNestedClaim(last.message) };
+    }
+  }
+
+  #lookUpOf(operation: unknown): TransactionRequest {
+    const usage = "resolveTransaction takes a transaction's opId, or the unmodified `operation` of its error";
+    if (typeof operation !== 'string') refuse(usage);
+    if (!isHandle(operation)) return this.#requestOf('resolve', [], operation);
+    return { ...this.#requestOf('resolve', []), ...(parseTransactionHandle(operation) ?? refuse(usage)) };
+  }
+
+  #requestOf(action: TransactionAction, items: readonly TransactionItem[], opId?: string): TransactionRequest {
+    const transaction = transactionOf(action, items);
+    const problem = transactionProblem(transaction);
+    if (problem !== undefined) refuse(problem);
+    return { transaction, name: opId === undefined ? null : checkName(opId), slot: this.#slotNear(items[0]?.key) };
+  }
+
+  /** Returns the next slot with the key's primary and replicas, which saves a hop and needs no further nodes. */
+  #slotNear(key: string | undefined): number {
+    const { ring } = this.deps.engine.nodes;
+    const wanted = key === undefined ? [] : ring.replicasOf(key);
+    let slot = this.#lastSlot ?? Math.floor(this.deps.random.unit() * SLOT_COUNT);
+    for (let tries = 0; tries < SLOT_TRIES_MAX; tries += 1) {
+      slot = (slot + 1) % SLOT_COUNT;
+      const replicas = ring.replicasOf(slotKey(slot));
+      if (wanted.every((id, at) => (at === 0 ? replicas[0] === id : replicas.includes(id)))) break;
+    }
+    this.#lastSlot = slot;
+    return slot;
+  }
+
+  #send(request: TransactionRequest, options: SnapshotOptions): Promise<Reply> {
+    const { engine, dispatch } = this.deps;
+    const { policy } = engine.nodes;
+    if (policy !== 'PC/EC') {
+      const effect = 'plain writes can bypass consensus, and a key that receives one is not isolated';
+      const remedy = 'Write the keys of transactions only with transactions or conditions, or use PC/EC';
+      dispatch.warn('FULCRUM_TRANSACTION_POLICY', `Under ${policy}, ${effect}. ${remedy}.`);
+    }
+    return new Promise((resolve, reject) => {
+      const [deadlineMs, signal, waiter] = [dispatch.deadline(options), signalOf(options), { resolve, reject }];
+      const tapped = dispatch.tap?.transaction?.(request, waiter) ?? waiter;
+      engine.start(new TransactionCall(request, deadlineMs, tapped), signal);
+    });
+  }
+}
+
+/** A read of a deleted key returns the version of the deletion, which no check matches. */
+function withDeletionHint(error: FulcrumError, items: readonly TransactionItem[]): FulcrumError {
+  const expect = items.find(({ key }) => key === error.key)?.expect ?? 'absent';
+  if (expect === 'absent' || formatVersion(expect) !== error.receipt?.version) return error;
+  const hint = 'The checked version is that of a deletion: check for "absent", or pass the whole result of the read';
+  return new FulcrumError({ ...error.toJSON(), message: `${error.message}. ${hint}` });
+}

@@ -1,0 +1,50 @@
+/** The options and results of transactions. */
+import type { OptionNames } from '../../core/option-names.js';
+import type { Receipt } from '../../core/receipt.js';
+import { RESOLVE, type CallOptions } from '../calls/options.js';
+import type { Resolution } from '../calls/resolve.js';
+
+/** Transactions always run at QUORUM, so they take no `level`. */
+export type SnapshotOptions = Omit<CallOptions, 'level'>;
+
+export interface CommitOptions extends SnapshotOptions {
+  /** An idempotency key. For 24 hours, any process that repeats the commit gets the first outcome. */
+  readonly opId?: string | undefined;
+}
+
+export interface TransactionOptions extends SnapshotOptions {
+  /**
+   * An idempotency key. For 24 hours, at most one transaction with this `opId` writes, whichever process runs it. Later
+   * calls resolve with undefined.
+   */
+  readonly opId?: string | undefined;
+  /** How often the function may run before the transaction gives up with CONDITION_FAILED. Default: 25. */
+  readonly attempts?: number | undefined;
+  /** Receives the commit's receipt before the call resolves. An exception is rethrown as an uncaught exception. */
+  readonly onReceipt?: ((receipt: Receipt) => void) | undefined;
+}
+
+/** The result of `tx.get`. Each call returns its own copy of the value. */
+export type TransactionRead<T = unknown> = {
+  readonly key: string;
+  /** Undefined if the key has no value, or if this transaction has written it. */
+  readonly version: string | undefined;
+  /** The expiry time in Unix milliseconds. Undefined if there is no TTL, or if this transaction has written the key. */
+  readonly expiresAtMs: number | undefined;
+} & ({ readonly found: true; readonly value: T } | { readonly found: false; readonly value: undefined });
+
+export interface AtomicPutOptions {
+  /** The value's lifetime in milliseconds. Default: it does not expire. */
+  readonly ttlMs?: number | undefined;
+}
+
+export interface CommitResult {
+  /** Has no `version`, because each key gets its own. */
+  readonly receipt: Receipt;
+}
+
+export type TransactionResolution = Pick<Resolution, 'outcome' | 'receipt' | 'reason'>;
+
+export const COMMIT: OptionNames<CommitOptions> = { ...RESOLVE, opId: true };
+export const TRANSACTION: OptionNames<TransactionOptions> = { ...COMMIT, attempts: true, onReceipt: true };
+export const ATOMIC_PUT: OptionNames<AtomicPutOptions> = { ttlMs: true };

@@ -1,0 +1,68 @@
+/** Intents, and the two steps that add and remove them (docs/protocol.md rules T1 and T2). */
+import type { Micros } from './ballot.js';
+import { sameVersion, type Version } from './version.js';
+
+/** How long after its creation a replica recovers an intent that nobody waits for (rule T9). */
+export const INTENT_LIFETIME_MS = 5_000;
+
+export interface AttemptId {
+  readonly time: Micros;
+  readonly incarnation: string;
+}
+
+/** One try at a transaction by one coordinator. */
+export interface Attempt extends AttemptId {
+  readonly slot: number;
+  /** The attempt can commit only while the slot's generation is at most this. */
+  readonly generation: number;
+}
+
+export interface PendingWrite {
+  /** Null deletes the key. */
+  readonly value: Uint8Array | null;
+  readonly encoding: 'bytes' | 'msgpack';
+  /** 0 if the value never expires. */
+  readonly expiresAt: Micros;
+}
+
+/** A transaction's lock on a key. It is stored beside the key's unchanged value. */
+export interface Intent {
+  readonly attempt: Attempt;
+  /** How long a request waits for the release before it recovers the intent (rule T7). */
+  readonly holdMs: number;
+  readonly recoverAt: Micros;
+  /** The ballot and index that created the intent. A delayed duplicate of a lock gets another stamp. */
+  readonly stamp: Version;
+  /** Null if the transaction only reads or checks the key. */
+  readonly write: PendingWrite | null;
+}
+
+/** Its reply has the intent's stamp as the version if there is a write, and otherwise the key's version. */
+export interface Lock extends Pick<Intent, 'attempt' | 'holdMs' | 'write'> {
+  readonly kind: 'lock';
+  readonly expect: 'absent' | Version | null;
+  /** Whether to wait for another attempt's intent, instead of answering that the key is locked. */
+  readonly waits: boolean;
+}
+
+export interface Release {
+  readonly kind: 'release';
+  readonly attempt: AttemptId;
+  /** The stamp of the committed write, or null to discard the write. */
+  readonly stamp: Version | null;
+  readonly expect: null;
+}
+
+export function sameAttempt(a: AttemptId, b: AttemptId): boolean {
+  return a.time === b.time && a.incarnation === b.incarnation;
+}
+
+export function sameIntent(a: Intent | null, b: Intent | null): boolean {
+  if (a === null || b === null) return a === b;
+  return sameVersion(a.stamp, b.stamp) && sameAttempt(a.attempt, b.attempt);
+}
+
+/** Returns the size of the value that the intent or lock would store. */
+export function pendingBytes({ write }: Pick<Intent, 'write'>): number {
+  return write?.value?.length ?? 0;
+}

@@ -1,0 +1,96 @@
+/** Holds transactions back until the membership configuration enables them (docs/protocol.md rule T13). */
+import {
+  withTransactions,
+  type MembershipConfig,
+  type TransactionStatus,
+} from '../../core/members/membership-config.js';
+import * as refusals from '../../core/refusals.js';
+import type { ErrorReply } from '../../core/request.js';
+import { MEMBERSHIP_KEY } from '../../core/ring.js';
+import { reachesMajority, type CoordinatorContext, type Ticking } from '../requests/coordinator-context.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import type { MemberLifecycle } from './member-lifecycle.js';
+import type { MembershipRegister } from './membership-register.js';
+
+interface TransactionGateDeps {
+  readonly context: CoordinatorContext;
+  readonly members: Pick<MemberLifecycle, 'config' | 'isNewCluster' | 'adopt'>;
+  readonly register: MembershipRegister;
+}
+
+export class TransactionGate implements Ticking {
+  /** The waiting requests, each with the function that starts it. */
+  readonly #waiting = new Map<PendingRequest, () => void>();
+  #isBusy = false;
+
+  constructor(private readonly deps: TransactionGateDeps) {}
+
+  get status(): TransactionStatus {
+    const { config, isNewCluster } = this.deps.members;
+    if (config.transactions) return 'enabled';
+    return isNewCluster ? 'automatic' : 'disabled';
+  }
+
+  /** Whether the request could create an intent although this node has not stored that transactions are enabled. */
+  blocks({ request }: PendingRequest): boolean {
+    if (request.kind !== 'mutate') return false;
+    const { kind } = request.operation.mutation;
+    return (kind === 'transaction' || kind === 'lock') && this.status !== 'enabled';
+  }
+
+  /** Calls `start` once transactions are enabled, or answers the request with an error. */
+  wait(pending: PendingRequest, start: () => void): void {
+    const { calls, clock } = this.deps.context;
+    this.#waiting.set(pending, start);
+    calls.begins(this);
+    if (!this.#isBusy) this.tick(clock.monotonicMs());
+  }
+
+  tick(nowMs: number): void {
+    const { context } = this.deps;
+    if (this.status === 'enabled') return this.#startAll();
+    const hasMajority = reachesMajority(context, context.ring.replicasOf(MEMBERSHIP_KEY));
+    const failed = [...this.#waiting.keys()].filter(({ deadlineMs }) => !hasMajority || nowMs >= deadlineMs);
+    this.#refuse(failed, refusals.transactionsUnconfirmed());
+    if (this.#waiting.size === 0) context.calls.ends(this);
+    else if (!this.#isBusy) this.#refresh();
+  }
+
+  /** Even an upgraded cluster reads the configuration, because an operator may just have changed it on another node. */
+  #refresh(): void {
+    const { members, register } = this.deps;
+    const earlier = [...this.#waiting.keys()];
+    const step = (config: MembershipConfig): MembershipConfig =>
+      members.isNewCluster && !this.#hasOlderPeer ? withTransactions(config) : config;
+    this.#isBusy = true;
+    register.change(members.config, step, (config) => {
+      if (config === undefined) return void (this.#isBusy = false);
+      members.adopt(config, () => {
+        this.#isBusy = false;
+        if (this.status === 'enabled') this.#startAll();
+        else if (this.status === 'disabled') this.#refuse(earlier, refusals.transactionsDisabled());
+      });
+    });
+  }
+
+  /** Whether an older node has connected, and has yet to exchange its status with this one. */
+  get #hasOlderPeer(): boolean {
+    const { ring, links } = this.deps.context;
+    return ring.members.some((peer) => links.isUp(peer) && !links.supports(peer, 'transactions'));
+  }
+
+  #startAll(): void {
+    const { calls, ring } = this.deps.context;
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    calls.ends(this);
+    for (const [pending, start] of waiting) {
+      if (ring.isAt(pending.key, pending.replicas)) start();
+      else pending.answer(refusals.notReplica());
+    }
+  }
+
+  #refuse(requests: readonly PendingRequest[], reply: ErrorReply): void {
+    for (const pending of requests) if (this.#waiting.delete(pending)) pending.answer(reply);
+  }
+}

@@ -1,0 +1,111 @@
+/** Decides which node coordinates an admitted request, and starts it there. */
+import type { MemberStatus } from '../core/members/member-status.js';
+import * as refusals from '../core/refusals.js';
+import type { GetRequest, MutateRequest } from '../core/request.js';
+import type { Kv } from '../ports/kv.js';
+import type { CoordinatorContext } from './requests/coordinator-context.js';
+import type { Coordinator } from './requests/coordinator.js';
+import { ForwardCall } from './requests/forward-call.js';
+import { IdempotentWriteQueue } from './requests/idempotent-write-queue.js';
+import { KeyReservations } from './requests/key-reservations.js';
+import type { PendingRequest } from './requests/pending-request.js';
+import { readFromWrite } from './requests/read-from-write.js';
+import { WriteRouter } from './requests/write-router.js';
+import { TransactionService } from './transaction/transaction-service.js';
+import { isTentative, isTransactional } from '../core/register/operation.js';
+
+interface RequestRouterDeps {
+  readonly context: CoordinatorContext;
+  readonly coordinator: Coordinator;
+  readonly members: { readonly votes: boolean; readonly memberStatus: MemberStatus };
+  readonly gate: {
+    blocks(pending: PendingRequest): boolean;
+    wait(pending: PendingRequest, start: () => void): void;
+  };
+  /** Executes an internal request. */
+  readonly execute: Kv['execute'];
+  /** Called before this node coordinates a read. */
+  readonly onRead: (pending: PendingRequest<GetRequest>) => void;
+  readonly forwardsWrites: boolean;
+}
+
+export class RequestRouter {
+  readonly reservations: KeyReservations;
+  readonly transactions: TransactionService;
+  /** The number of requests that were sent to another node. */
+  forwarded = 0;
+  readonly #idempotentWrites: IdempotentWriteQueue;
+  readonly #writes: WriteRouter;
+
+  constructor(private readonly deps: RequestRouterDeps) {
+    const { context, execute } = deps;
+    this.reservations = new KeyReservations(context.clock);
+    this.transactions = new TransactionService(context, execute);
+    this.#idempotentWrites = new IdempotentWriteQueue(context, execute);
+    this.#writes = new WriteRouter(context, (pending) => this.#coordinateWrite(pending));
+  }
+
+  route(admitted: PendingRequest): void {
+    const isRead = admitted.request.kind === 'get';
+    const pending = isRead ? admitted : this.#writes.allowForDistance(admitted as PendingRequest<MutateRequest>);
+    if (this.deps.gate.blocks(pending)) this.#routeOnceEnabled(pending);
+    else if (!pending.replicas.includes(this.deps.context.self.node)) this.#forward(pending);
+    else if (isRead) this.#get(pending as PendingRequest<GetRequest>);
+    else this.#write(pending as PendingRequest<MutateRequest>);
+  }
+
+  #routeOnceEnabled(pending: PendingRequest): void {
+    this.deps.gate.wait(pending, () => this.route(pending));
+  }
+
+  #write(pending: PendingRequest<MutateRequest>): void {
+    const { mutation } = pending.request.operation;
+    if (isTransactional(mutation) || isTentative(mutation)) this.#transactional(pending);
+    else if (this.deps.forwardsWrites && this.#writes.tryForward(pending)) this.forwarded += 1;
+    else this.#writes.coordinate(pending);
+  }
+
+  /** The first reachable replica runs transactions and their steps, even those of this node (rules T3 and T5). */
+  #transactional(pending: PendingRequest<MutateRequest>): void {
+    const { mutation } = pending.request.operation;
+    const mayForward = this.deps.forwardsWrites && pending.source.origin !== 'peer';
+    if (mayForward && !this.#isFirst(pending)) this.#forward(pending);
+    else if (mutation.kind === 'transaction') this.transactions.run(pending, mutation);
+    else this.deps.coordinator.mutate(pending);
+  }
+
+  #isFirst({ replicas }: PendingRequest): boolean {
+    const { self, links } = this.deps.context;
+    return replicas.find((id) => id === self.node || links.reachable(id)) === self.node;
+  }
+
+  #coordinateWrite(pending: PendingRequest<MutateRequest>): void {
+    const { request, source } = pending;
+    const { members, coordinator } = this.deps;
+    // This node can lose its vote while it waits for a forwarded write.
+    if (!members.votes) return pending.answer(refusals.notVoting(members.memberStatus.reason));
+    if (request.name === null || source.origin === 'self') coordinator.mutate(pending);
+    else this.#idempotentWrites.run(pending, request.name);
+  }
+
+  /** Reservations are kept by the key's first reachable replica, which also coordinates the key's writes. */
+  #get(pending: PendingRequest<GetRequest>): void {
+    const { request, source } = pending;
+    const { context, coordinator, onRead } = this.deps;
+    if (request.reservation === undefined) {
+      onRead(pending);
+      return coordinator.get(pending);
+    }
+    if (!this.#isFirst(pending) && source.origin === 'client') return this.#forward(pending);
+    this.reservations.admit(pending, (after) => {
+      onRead(pending);
+      if (after === undefined || !readFromWrite(context, pending, after)) coordinator.get(pending);
+    });
+  }
+
+  #forward(pending: PendingRequest): void {
+    if (pending.source.origin === 'peer') return pending.answer(refusals.notReplica());
+    this.forwarded += 1;
+    new ForwardCall(this.deps.context, pending).start();
+  }
+}

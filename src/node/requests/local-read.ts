@@ -1,0 +1,22 @@
+import type { GetRequest } from '../../core/request.js';
+import { valueReply } from '../../core/value-reply.js';
+import { serverMicros, type CoordinatorContext } from './coordinator-context.js';
+import type { PendingRequest } from './pending-request.js';
+
+/** Serves a read from the local durable record, with the `eventual` guarantee. */
+export function readLocally(context: CoordinatorContext, pending: PendingRequest<GetRequest>): void {
+  context.replica.durable(pending.key, ({ state, accepted }) => {
+    const { clock, links, self, shapes } = context;
+    const { replicas, level, startedMs, request } = pending;
+    const expired = state !== null && state.expiresAt > 0 && state.isExpired(links.now());
+    const receipt = pending.receipt(shapes, {
+      guarantee: 'eventual',
+      answered: 2 ** replicas.indexOf(self.node),
+      durableCopies: 1,
+      rounds: 0,
+      degraded: level !== 'ONE',
+    });
+    clock.refresh?.();
+    pending.answer(valueReply(request, { accepted, state, expired }, receipt, serverMicros(clock, startedMs)));
+  });
+}

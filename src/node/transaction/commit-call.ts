@@ -1,0 +1,157 @@
+/** Commits or resolves a transaction, at most once (docs/protocol.md rules T5 and T10). */
+import { IDEMPOTENCY_LIFETIME_MS } from '../../core/defaults.js';
+import {
+  decodeIdempotencyRecord,
+  encodeIdempotencyRecord,
+  idempotencyRecordKey,
+  idempotencyRecordPut,
+  type IdempotencyRecord,
+  type RecordedOutcome,
+} from '../../core/idempotency-record.js';
+import type { ReceiptShape } from '../../core/receipt.js';
+import * as refusals from '../../core/refusals.js';
+import { maxBallot, NO_BALLOT, sameBallot } from '../../core/register/ballot.js';
+import { makeOperation, type Operation } from '../../core/register/operation.js';
+import { NO_VERSION } from '../../core/register/version.js';
+import type { ErrorReply, MutateReply, MutateRequest, Reply } from '../../core/request.js';
+import { checkFailed, isMismatch } from '../../core/transaction/transaction-replies.js';
+import type { Transaction } from '../../core/register/transaction.js';
+import { serverMicros } from '../requests/coordinator-context.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import { Attempts, type TransactionDeps } from './attempts.js';
+import type { LockItem } from './lock-round.js';
+import type { Decision } from './slots.js';
+import { transactionReceipt } from './transaction-receipt.js';
+
+type Steps = readonly Pick<MutateReply, 'receipt' | 'accepted'>[];
+
+/** The record is written before the locks are answered, so a replay cannot claim more than `quorum`. */
+const APPLIED: RecordedOutcome = {
+  applied: true,
+  existed: null,
+  version: NO_VERSION,
+  guarantee: 'quorum',
+  accepted: NO_BALLOT,
+};
+const NOT_APPLIED: RecordedOutcome = { ...APPLIED, applied: false };
+
+export class CommitCall extends Attempts {
+  readonly #transaction: Transaction;
+
+  constructor(deps: TransactionDeps, pending: PendingRequest<MutateRequest>, slot: number, transaction: Transaction) {
+    super(deps, pending, slot, lockItemsOf(pending.request, transaction));
+    this.#transaction = transaction;
+  }
+
+  start(): void {
+    if (this.#transaction.action === 'resolve') this.#recordFailure(NOT_APPLIED, []);
+    else this.attempt();
+  }
+
+  protected decision(): Decision {
+    return this.#isDecidedByRecord ? this.deps.slots.newDecision(this.slot) : this.pending.request.operation;
+  }
+
+  protected onMismatch(index: number, found: ErrorReply & refusals.Found): void {
+    const item = this.pending.request.name === null ? index : index - 1;
+    if (item < 0) return this.#replayRecord();
+    this.#recordFailure({ ...NOT_APPLIED, existed: found.existed, version: found.version, counter: item }, [found]);
+  }
+
+  protected onDecided(reply: MutateReply | (ErrorReply & refusals.Found), locks: Steps): void {
+    // The client dates its next writes after this ballot, so that an LWW write does not lose to its own transaction.
+    const accepted = locks.reduce((highest, lock) => maxBallot(highest, lock.accepted), reply.accepted);
+    this.#answer(
+      reply.kind === 'mutated' ? { ...APPLIED, accepted } : NOT_APPLIED,
+      reply.receipt,
+      locks,
+      this.#isReplay(reply.receipt),
+    );
+  }
+
+  /** Whether the idempotency record stores every outcome, so that the slot need not deduplicate the operation. */
+  get #isDecidedByRecord(): boolean {
+    return this.pending.request.name !== null && !this.#isRetriedByCaller;
+  }
+
+  get #isRetriedByCaller(): boolean {
+    return this.#transaction.action === 'try' || this.#transaction.action === 'validate';
+  }
+
+  #isReplay({ replayed }: ReceiptShape): boolean {
+    return replayed && !this.#isRetriedByCaller && !this.#isDecidedByRecord;
+  }
+
+  /** Keeps every other attempt from committing, or finds that one already has. */
+  #recordFailure(outcome: RecordedOutcome, earlier: Steps): void {
+    const { slots, calls } = this.deps;
+    const { request, deadlineMs } = this.pending;
+    const { operation, name } = request;
+    const retry = (reply: Reply): void => this.retry(reply as ErrorReply, () => this.#recordFailure(outcome, earlier));
+    if (this.#isDecidedByRecord) {
+      const key = idempotencyRecordKey(name!);
+      const create = idempotencyRecordPut(recordOf(operation, outcome), 'absent');
+      return calls.write(key, makeOperation(calls.newId(key), 'consensus', create), deadlineMs, (reply) => {
+        if (reply.kind === 'mutated') this.#answer(outcome, reply.receipt, earlier, false);
+        else if (isMismatch(reply)) this.#replayRecord();
+        else retry(reply);
+      });
+    }
+    const onReply = (reply: Reply): void => {
+      if (reply.kind === 'mutated') this.onDecided(reply, earlier);
+      else if (isMismatch(reply)) this.#answer(outcome, reply.receipt, earlier, this.#isReplay(reply.receipt));
+      else retry(reply);
+    };
+    if (this.#transaction.action === 'resolve') slots.lookUp(this.slot, operation, deadlineMs, onReply);
+    else slots.fail(this.slot, operation, deadlineMs, onReply);
+  }
+
+  #replayRecord(): void {
+    const { request, deadlineMs } = this.pending;
+    const { operation, name } = request;
+    this.deps.calls.get(idempotencyRecordKey(name!), deadlineMs, (reply) => {
+      if (reply.kind === 'error') {
+        // The record exists, so a definite error would be wrong if it holds a commit.
+        this.mayHaveCommitted = true;
+        return this.retry(reply, () => this.#replayRecord());
+      }
+      // The record has just expired.
+      if (reply.value === null) return this.start();
+      const record = decodeIdempotencyRecord(reply.value);
+      const isSame = this.#transaction.action === 'resolve' || record?.fingerprint === operation.fingerprint;
+      if (record?.key !== '' || record.outcome === null || !isSame) return this.fail(refusals.opMismatch());
+      const isOwn = this.#isRetriedByCaller && sameBallot(record.operation, operation.id);
+      this.#answer(record.outcome, { ...reply.receipt, guarantee: record.outcome.guarantee }, [], !isOwn);
+    });
+  }
+
+  #answer(outcome: RecordedOutcome, last: ReceiptShape, earlier: Steps, replayed: boolean): void {
+    const { context } = this.deps;
+    const { pending } = this;
+    const { applied, version, existed, accepted, counter } = outcome;
+    const receipt = transactionReceipt(context, pending, { operation: 'put', last, earlier, replayed });
+    const micros = serverMicros(context.clock, pending.startedMs);
+    if (applied) return pending.answer({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros });
+    const found = { version, existed: existed === true, accepted, receipt, serverMicros: micros };
+    pending.answer(checkFailed(this.#transaction, typeof counter === 'number' ? counter : undefined, found));
+  }
+}
+
+/** The idempotency record comes first, because reserved keys sort before all others. */
+function lockItemsOf({ operation, name }: MutateRequest, { action, items }: Transaction): LockItem[] {
+  const expiry = (ttlMs: number): number => (ttlMs === 0 ? 0 : operation.id.time + ttlMs * 1_000);
+  const locks = items.map(({ key, expect, write }): LockItem => ({
+    key,
+    expect,
+    write: write && { value: write.value, encoding: write.encoding, expiresAt: expiry(write.ttlMs) },
+  }));
+  if (name === null) return locks;
+  const value = encodeIdempotencyRecord(recordOf(operation, APPLIED));
+  const write = { value, encoding: 'bytes', expiresAt: expiry(IDEMPOTENCY_LIFETIME_MS) } as const;
+  return [{ key: idempotencyRecordKey(name), expect: 'absent', write: action === 'validate' ? null : write }, ...locks];
+}
+
+/** The empty target key makes a single-key write with the same idempotency key fail with OP_MISMATCH. */
+function recordOf({ id, fingerprint }: Operation, outcome: RecordedOutcome): IdempotencyRecord {
+  return { key: '', fingerprint, operation: id, shared: true, outcome };
+}

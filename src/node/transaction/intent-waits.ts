@@ -1,0 +1,86 @@
+/** Holds the requests that wait for a transaction's lock, in arrival order (docs/protocol.md rule T7). */
+import { compareBallots, type Ballot } from '../../core/register/ballot.js';
+import { sameIntent, type Intent } from '../../core/register/intent.js';
+import type { RecordStep } from '../replica/record-watcher.js';
+import type { CoordinatorContext, IntentWaiter, Ticking } from '../requests/coordinator-context.js';
+
+interface LockedKey {
+  intent: Intent;
+  /** When to recover the intent. Infinity while the recovery runs. */
+  recoverAtMs: number;
+  /** Whether the local record has moved on from the intent. */
+  isReleased: boolean;
+  waiters: IntentWaiter[];
+}
+
+export class IntentWaits implements Ticking {
+  readonly #keys = new Map<string, LockedKey>();
+
+  /** @param recover - runs rule T6, and calls `done` whether or not that succeeded */
+  constructor(
+    private readonly context: () => CoordinatorContext,
+    readonly recover: (key: string, intent: Intent, done: () => void) => void,
+  ) {}
+
+  add(key: string, intent: Intent, seenAt: Ballot, waiter: IntentWaiter): void {
+    const { replica } = this.context();
+    const { waiters } = this.#lockedKey(key, intent);
+    waiters.splice(waiters.findLastIndex(({ startedMs }) => startedMs <= waiter.startedMs) + 1, 0, waiter);
+    // The release may have arrived while the request's round was in flight, or have been part of that round.
+    replica.newest(key, (after) => {
+      if (compareBallots(after.accepted, seenAt) >= 0) this.changed({ key, after });
+    });
+  }
+
+  changed({ key, after }: Pick<RecordStep, 'key' | 'after'>): void {
+    if (this.#keys.size === 0) return;
+    const locked = this.#keys.get(key);
+    if (locked === undefined || locked.isReleased || sameIntent(locked.intent, after.state?.intent ?? null)) return;
+    locked.isReleased = true;
+    this.context().clock.defer(() => this.resumeIfReleased(key));
+  }
+
+  resumeIfReleased(key: string): void {
+    if (this.#keys.size === 0) return;
+    const locked = this.#keys.get(key);
+    if (locked?.isReleased === true) this.#resume(key, locked, false);
+  }
+
+  tick(nowMs: number): void {
+    for (const [key, locked] of [...this.#keys]) {
+      const late = locked.waiters.filter(({ deadlineMs }) => nowMs >= deadlineMs);
+      if (late.length > 0) locked.waiters = locked.waiters.filter(({ deadlineMs }) => nowMs < deadlineMs);
+      for (const waiter of late) waiter.timeOut();
+      if (nowMs < locked.recoverAtMs || locked.isReleased) continue;
+      locked.recoverAtMs = Infinity;
+      this.recover(key, locked.intent, () => {
+        if (this.#keys.get(key) === locked) this.#resume(key, locked, !locked.isReleased);
+      });
+    }
+    if (this.#keys.size === 0) this.context().calls.ends(this);
+  }
+
+  #lockedKey(key: string, intent: Intent): LockedKey {
+    const { clock, calls } = this.context();
+    const known = this.#keys.get(key);
+    if (known !== undefined) return known;
+    const locked = { intent, recoverAtMs: clock.monotonicMs() + intent.holdMs, isReleased: false, waiters: [] };
+    this.#keys.set(key, locked);
+    calls.begins(this);
+    return locked;
+  }
+
+  /** Resumes the waiters in order. Once one of them has locked the key again, the writes behind it keep waiting. */
+  #resume(key: string, locked: LockedKey, mayBeStale: boolean): void {
+    const { replica } = this.context();
+    let next: Intent | null = null;
+    this.#keys.delete(key);
+    for (const waiter of locked.waiters.splice(0)) {
+      if (next !== null && waiter.isWrite) this.#lockedKey(key, next).waiters.push(waiter);
+      else {
+        waiter.resume(mayBeStale);
+        if (!mayBeStale) next = replica.cachedNewest(key)?.state?.intent ?? null;
+      }
+    }
+  }
+}

@@ -1,0 +1,52 @@
+/** The reads and writes of single keys that a transaction is made of. They all need a majority. */
+import { exponentialBackoffMs } from '../../core/backoff.js';
+import * as refusals from '../../core/refusals.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import type { Operation } from '../../core/register/operation.js';
+import type { ErrorReply, Reply, ValueReply } from '../../core/request.js';
+import type { Lock, Release } from '../../core/register/intent.js';
+import type { Kv } from '../../ports/kv.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+const BACKOFF_MIN_MS = 5;
+const BACKOFF_MAX_MS = 100;
+
+export class InternalCalls {
+  constructor(
+    private readonly context: CoordinatorContext,
+    private readonly execute: Kv['execute'],
+  ) {}
+
+  /** Returns an operation id that is unique for the key. */
+  newId(key: string): Ballot {
+    return this.context.mint.mint(key, this.context.links.now());
+  }
+
+  get(key: string, deadlineMs: number, done: (reply: ValueReply | ErrorReply) => void): void {
+    const timeoutMs = this.timeLeft(deadlineMs);
+    this.execute({ kind: 'get', key, level: 'QUORUM', allowStale: false, timeoutMs }, (reply) => {
+      if (reply.kind !== 'value') return done(reply as ErrorReply);
+      const { degraded, level, required, acks, missing } = reply.receipt;
+      done(degraded ? refusals.unavailable({ level, required, received: acks, missing }) : reply);
+    });
+  }
+
+  write(key: string, operation: Operation, deadlineMs: number, done: (reply: Reply) => void): void {
+    const timeoutMs = this.timeLeft(deadlineMs);
+    this.execute({ kind: 'mutate', key, level: 'QUORUM', operation, name: null, timeoutMs }, done);
+  }
+
+  step(key: string, mutation: Lock | Release, deadlineMs: number, done: (reply: Reply) => void): void {
+    this.write(key, { id: this.newId(key), form: 'consensus', mutation, fingerprint: 0 }, deadlineMs, done);
+  }
+
+  /** Calls `run` after a random delay that grows with the number of failures. */
+  backOff(failures: number, run: () => void): void {
+    const { clock, random } = this.context;
+    clock.setTimer(exponentialBackoffMs(failures, BACKOFF_MIN_MS, BACKOFF_MAX_MS) * random.unit(), run);
+  }
+
+  timeLeft(deadlineMs: number): number {
+    return Math.max(0, deadlineMs - this.context.clock.monotonicMs());
+  }
+}

@@ -1,0 +1,86 @@
+/** Reads and writes slots (docs/protocol.md rules T4 and T6). */
+import { VALUE_BYTES_MAX } from '../../core/defaults.js';
+import * as refusals from '../../core/refusals.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import { LOOK_UP, type Expectation, type Mutation } from '../../core/register/operation.js';
+import { VERSION_INDEX_MAX, versionOf, type Version } from '../../core/register/version.js';
+import type { ErrorReply, Reply } from '../../core/request.js';
+import { decodeSlot, encodeSlot } from '../../core/transaction/slot-codec.js';
+import { EMPTY_SLOT, slotKey, type Slot } from '../../core/transaction/slot.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { InternalCalls } from './internal-calls.js';
+
+const COMMITS_MAX = 1_024;
+
+/** A slot's value, with the condition that makes a write replace exactly this value. */
+export interface SlotView {
+  readonly kind: 'slot';
+  readonly number: number;
+  readonly slot: Slot;
+  readonly expect: Expectation;
+}
+
+/** The operation under which a write to a slot is deduplicated. */
+export interface Decision {
+  readonly id: Ballot;
+  readonly fingerprint: number;
+}
+
+type Done = (reply: Reply) => void;
+
+export class Slots {
+  constructor(
+    private readonly context: CoordinatorContext,
+    private readonly calls: InternalCalls,
+  ) {}
+
+  /** Reads this node's copy, which may be stale or not chosen. It is good only as the base of a compare-and-set. */
+  local(number: number, done: (view: SlotView | ErrorReply) => void): void {
+    this.context.replica.newest(slotKey(number), ({ state }) => done(viewOf(number, state)));
+  }
+
+  /** Reads the chosen value (rule 9). */
+  read(number: number, deadlineMs: number, done: (view: SlotView | ErrorReply) => void): void {
+    this.calls.get(slotKey(number), deadlineMs, (reply) =>
+      done(reply.kind === 'error' ? reply : viewOf(number, reply)),
+    );
+  }
+
+  newDecision(number: number): Decision {
+    return { id: this.calls.newId(slotKey(number)), fingerprint: 0 };
+  }
+
+  /** Replaces the viewed value. A conflict records nothing, so the same decision can be tried on a newer value. */
+  replace({ number, expect }: SlotView, next: Slot, decision: Decision, deadlineMs: number, done: Done): void {
+    const value = encodeSlot(next);
+    if (next.commits.length > COMMITS_MAX || value.length > VALUE_BYTES_MAX)
+      return done(refusals.overloaded('too many committed transactions are waiting for a replica or a backup'));
+    const put = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect, isTentative: true } as const;
+    this.#write(number, put, decision, deadlineMs, done);
+  }
+
+  /** Records the decision as a failed condition, unless it already has an outcome. */
+  fail(number: number, decision: Decision, deadlineMs: number, done: Done): void {
+    const neverHolds = versionOf(decision.id, VERSION_INDEX_MAX);
+    this.#write(number, { kind: 'delete', expect: neverHolds }, decision, deadlineMs, done);
+  }
+
+  /** Like {@link fail}, but does not compare fingerprints (rule 21). */
+  lookUp(number: number, decision: Decision, deadlineMs: number, done: Done): void {
+    this.#write(number, LOOK_UP, decision, deadlineMs, done);
+  }
+
+  #write(number: number, mutation: Mutation, { id, fingerprint }: Decision, deadlineMs: number, done: Done): void {
+    this.calls.write(slotKey(number), { id, form: 'consensus', mutation, fingerprint }, deadlineMs, done);
+  }
+}
+
+function viewOf(
+  number: number,
+  stored: { readonly value: Uint8Array | null; readonly version: Version } | null,
+): SlotView | ErrorReply {
+  if (stored?.value == null) return { kind: 'slot', number, slot: EMPTY_SLOT, expect: 'absent' };
+  const slot = decodeSlot(stored.value);
+  if (slot === undefined) return refusals.unreadable(`transaction slot ${number} is damaged`);
+  return { kind: 'slot', number, slot, expect: stored.version };
+}

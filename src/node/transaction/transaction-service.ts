@@ -1,0 +1,35 @@
+/** A node's entry point for transactions (docs/protocol.md). */
+import type { MutateRequest } from '../../core/request.js';
+import { slotNumber } from '../../core/transaction/slot.js';
+import type { Transaction } from '../../core/register/transaction.js';
+import type { Kv } from '../../ports/kv.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import type { TransactionDeps } from './attempts.js';
+import { CommitCall } from './commit-call.js';
+import { InternalCalls } from './internal-calls.js';
+import { Releases } from './releases.js';
+import { Slots } from './slots.js';
+import { SnapshotCall } from './snapshot-call.js';
+
+export class TransactionService implements TransactionDeps {
+  readonly calls: InternalCalls;
+  readonly slots: Slots;
+  readonly releases: Releases;
+
+  /** @param execute - executes an internal request */
+  constructor(
+    readonly context: CoordinatorContext,
+    execute: Kv['execute'],
+  ) {
+    this.calls = new InternalCalls(context, execute);
+    this.slots = new Slots(context, this.calls);
+    this.releases = new Releases(context, this.calls, this.slots);
+  }
+
+  /** Coordinates a validated request. This node must be a replica of its slot. */
+  run(pending: PendingRequest<MutateRequest>, transaction: Transaction): void {
+    const Call = transaction.action === 'snapshot' ? SnapshotCall : CommitCall;
+    new Call(this, pending, slotNumber(pending.key)!, transaction).start();
+  }
+}

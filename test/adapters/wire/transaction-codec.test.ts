@@ -1,0 +1,96 @@
+import test from 'ava';
+import { decodeRecord, encodeRecord, viewRecord } from '../../../src/adapters/disk/record-codec.js';
+import { CodecError } from '../../../src/adapters/wire/codec-error.js';
+import { configField } from '../../../src/adapters/wire/membership-codec.js';
+import { decodeClientFrame, encodeRequests } from '../../../src/adapters/wire/pipe-frames.js';
+import { decodeState, encodeState } from '../../../src/adapters/wire/state-codec.js';
+import { decodeTransactional, encodeTransactional } from '../../../src/adapters/wire/transaction-codec.js';
+import { INITIAL_MEMBERSHIP_CONFIG, withTransactions } from '../../../src/core/members/membership-config.js';
+import { sameState, State } from '../../../src/core/register/state.js';
+import { decodeSlot, encodeSlot } from '../../../src/core/transaction/slot-codec.js';
+import { fc } from '../../property-testing.js';
+import { ballots, mutationOf, mutations } from '../arbitrary-records.js';
+import { comparable, requests } from './arbitrary-frames.js';
+import { lockedStates, slots, transactionals, transactionRequests } from './arbitrary-transactions.js';
+
+const DAMAGED_RUNS = { numRuns: 500 };
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+
+/** Returns undefined if the input is refused with a CodecError. Any other error fails the test. */
+function unlessRefused<T>(decode: () => T): T | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    if (error instanceof CodecError) return undefined;
+    throw error;
+  }
+}
+
+test('transactions and their steps round-trip in a frame with other requests', (t) => {
+  fc.assert(
+    fc.property(fc.array(fc.oneof(transactionRequests, requests), { minLength: 1 }), (list) => {
+      const batch = list.map((request, id) => ({ id, request }));
+      t.deepEqual(
+        comparable(decodeClientFrame(encodeRequests(batch))),
+        comparable({ kind: 'requests', requests: batch }),
+      );
+    }),
+  );
+});
+
+test('a damaged transaction, lock or release is refused, unless it is the exact encoding of another', (t) => {
+  fc.assert(
+    fc.property(transactionals, mutations, (original, damage) => {
+      const bytes = mutationOf(encodeTransactional(original), damage);
+      const decoded = unlessRefused(() => decodeTransactional(bytes, original.expect));
+      if (damage.kind === 'cut') t.is(decoded, undefined);
+      else if (decoded !== undefined) t.is(hex(encodeTransactional(decoded)), hex(bytes));
+    }),
+    DAMAGED_RUNS,
+  );
+});
+
+test('a slot round-trips, and a damaged one is refused unless it is the exact encoding of another', (t) => {
+  fc.assert(
+    fc.property(slots, mutations, (slot, damage) => {
+      t.deepEqual(comparable(decodeSlot(encodeSlot(slot))!), comparable(slot));
+      const bytes = mutationOf(encodeSlot(slot), damage);
+      const decoded = decodeSlot(bytes);
+      if (damage.kind === 'cut') t.is(decoded, undefined);
+      else if (decoded !== undefined) t.is(hex(encodeSlot(decoded)), hex(bytes));
+    }),
+    DAMAGED_RUNS,
+  );
+});
+
+test('a state keeps its intent on the wire and on disk', (t) => {
+  fc.assert(
+    fc.property(lockedStates, ballots, (state, accepted) => {
+      const original = new State(state);
+      const stored = encodeRecord({ promised: accepted, accepted, state, maxOpTime: 1 });
+      for (const read of [decodeState(encodeState(state)), decodeRecord(stored).state!, viewRecord(stored).state!]) {
+        t.true(sameState(read, original));
+        t.deepEqual(comparable(read.intent!), comparable(original.intent!));
+      }
+    }),
+  );
+});
+
+test('a damaged state with an intent is refused, or decodes to a state that round-trips', (t) => {
+  fc.assert(
+    fc.property(lockedStates, mutations, (state, damage) => {
+      const decoded = unlessRefused(() => decodeState(mutationOf(encodeState(state), damage)));
+      if (decoded !== undefined) t.true(sameState(decodeState(encodeState(new State(decoded))), decoded));
+    }),
+    DAMAGED_RUNS,
+  );
+});
+
+test('a configuration has a fifth field only once transactions are enabled', (t) => {
+  const enabled = withTransactions(INITIAL_MEMBERSHIP_CONFIG);
+  t.deepEqual(configField.pack(INITIAL_MEMBERSHIP_CONFIG), [1, null, [], null]);
+  for (const config of [INITIAL_MEMBERSHIP_CONFIG, enabled])
+    t.deepEqual(configField.unpack(configField.pack(config)), config);
+  for (const extra of [[false], [null], [true, true]])
+    t.throws(() => configField.unpack([1, null, [], null, ...extra]), { instanceOf: CodecError });
+});

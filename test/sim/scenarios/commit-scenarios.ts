@@ -1,0 +1,210 @@
+/** Scenarios S2 to S7: a transaction applies all its writes once, or none (docs/protocol.md rules T2 to T10). */
+import type { DirectedScenario } from './directed-scenario.js';
+import { BOTH_ZERO, X_UNRELEASED } from './transaction-setups.js';
+
+/** A reader cancels an attempt that has locked only x. The attempt then locks y and tries to commit. */
+const CANCELLED_BY_READER = `
+      r: get x via n1                       => waiting
+      run 400ms
+      r                                     => 0 linearizable
+      heal
+      run 500ms
+      a                                     => ok linearizable
+      s: snapshot x y via n1                => 1 1 linearizable`;
+
+export const COMMIT_SCENARIOS: readonly DirectedScenario[] = [
+  {
+    name: 'S2',
+    title: 'an attempt that a reader has cancelled cannot commit, and the next attempt applies every write',
+    text: `${BOTH_ZERO}
+      hold lock:n3>n2
+      a: atomic x=1 y=1 via n3              => waiting${CANCELLED_BY_READER}
+    `,
+  },
+  {
+    name: 'S2 unchosen generation',
+    title: 'recovery cancels an attempt whose generation was never chosen',
+    text: `${BOTH_ZERO}
+      cut accept:n3>n1 accept:n3>n2 prepare:n1>n3
+      k: set-slot generation 1 within 30ms via n3 => OUTCOME_UNKNOWN (unknown)
+      hold lock:n3>n2
+      a: atomic x=1 y=1 via n3              => waiting
+      j: set-slot marked slot n3 via n1     => ok linearizable # the generation is 0 again
+      heal accept:n3>n1${CANCELLED_BY_READER}
+    `,
+  },
+  {
+    name: 'S3',
+    title: 'a commit that only one replica accepted releases no write',
+    text: `${BOTH_ZERO}
+      cut accept:n3>n1 accept:n3>n2 release:n3>n2
+      a: atomic x=1 y=1 within 30ms via n3  => OUTCOME_UNKNOWN (unknown)
+      b: atomic via n3                      => waiting # finds the entry of a in its copy of the slot
+      crash n3
+      run 100ms
+      s: snapshot x y via n1
+      run 900ms
+      s                                     => 0 0 linearizable
+    `,
+  },
+  {
+    name: 'S3 chosen later',
+    title: 'a commit that is chosen after its coordinator gave up applies every write',
+    text: `${BOTH_ZERO}
+      hold accept:n3>n1 accept:n3>n2
+      cut release:n3>n2
+      a: atomic x=1 y=1 within 30ms via n3  => OUTCOME_UNKNOWN (unknown)
+      heal
+      s: snapshot x y via n1
+      run 900ms
+      s                                     => 1 1 linearizable
+    `,
+  },
+  {
+    name: 'S4',
+    title: 'a read returns an unreleased write after the slot was reused and its generation raised',
+    text: `${X_UNRELEASED}
+      run 3200ms                            # the release times out
+      b: atomic y=2 via n3                  => ok linearizable
+      k: set-slot generation 1 via n3       => ok linearizable
+      o: get x at ONE via n1                => 0 eventual
+      r: get x via n1
+      run 400ms
+      r                                     => 1 linearizable
+    `,
+  },
+  {
+    name: 'S4 write',
+    title: 'a write is ordered after an unreleased write',
+    text: `${X_UNRELEASED}
+      b: put x 2 if z via n1
+      run 400ms
+      b                                     => CONDITION_FAILED
+      r: get x via n2                       => 1 linearizable
+    `,
+  },
+  {
+    name: 'S4 identity round',
+    title: 'a read that needs an identity round returns an unreleased write',
+    text: `${BOTH_ZERO}
+      cut release:n3>n1 accept:n1>n2
+      a: atomic x=1 y=1 via n3              => ok linearizable
+      cut accept:n2>n1 accept:n2>n3         # read repair fails
+      hold prepare:n2>n1 prepare:n2>n3
+      r: get x via n2                       => waiting
+      run 300ms
+      heal
+      run 500ms
+      r                                     => 1 linearizable
+    `,
+  },
+  {
+    name: 'S4 restart',
+    title: 'after every node restarts, the sweeper releases a write that nobody reads',
+    text: `${X_UNRELEASED}
+      crash n3 n1 n2
+      start n1 n2 n3
+      locked                                => x
+      run 6s
+      disks                                 => n1 1, n2 1, n3 1, one ballot
+      locked                                => none
+    `,
+  },
+  {
+    name: 'S5',
+    title: 'a duplicate lock does not apply a committed write again',
+    text: `${X_UNRELEASED}
+      i: intent x
+      b: put x 2 via n1
+      run 400ms
+      b                                     => ok linearizable
+      l: lock x as i via n1                 => ok linearizable # the slot still lists the attempt
+      r: get x via n1
+      run 400ms
+      r                                     => 2 linearizable
+    `,
+  },
+  {
+    name: 'S5 release',
+    title: "a duplicate release leaves a later transaction's intent",
+    text: `${X_UNRELEASED}
+      i: intent x
+      k: release x as i via n1              => ok linearizable
+      b: atomic x=2 y=2 via n3              => ok linearizable
+      l: release x as i via n1              => ok linearizable
+      s: snapshot x y via n1
+      run 400ms
+      s                                     => 2 2 linearizable
+    `,
+  },
+  {
+    name: 'S6',
+    title: 'a preempted owner evaluates the check of a lock again',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut prepare:n2>n1 accept:n2>n1
+      b: put x 5 via n2                     => ok linearizable
+      a: atomic x?z y=1 via n1              => CONDITION_FAILED
+      r: get y via n1                       => absent linearizable
+    `,
+  },
+  {
+    name: 'S6 release',
+    title: 'a release that only the owner holds does not let the slot drop the commit entry',
+    text: `${BOTH_ZERO}
+      hold release:n3>n1
+      a: atomic x=1 y=1 via n3              => ok linearizable
+      cut accept:n1>n2 accept:n1>n3
+      heal release:n3>n1
+      run 20ms
+      disks                                 => n1 1, n2 0, n3 0
+      b: atomic y=2 via n3                  => ok linearizable
+      crash n1
+      r: get x via n2
+      run 500ms
+      r                                     => 1 linearizable
+    `,
+  },
+  {
+    name: 'S7',
+    title: 'a coordinator that gives up does not release the locks of a duplicate',
+    text: `${BOTH_ZERO}
+      cut lock:n3>n2
+      a: atomic x=1 y=1 within 150ms via n3 => waiting
+      hold lock:n3>n2
+      a again within 5s via n3              => waiting
+      run 60ms
+      heal
+      run 100ms
+      a                                     => ok linearizable
+      s: snapshot x y via n1                => 1 1 linearizable
+    `,
+  },
+  {
+    name: 'S7 replay',
+    title: 'a second coordinator repeats the outcome of an operation and changes nothing',
+    text: `${BOTH_ZERO}
+      a: atomic x=1 y=1 via n3              => ok linearizable
+      b: atomic x?absent y=2 via n3         => CONDITION_FAILED
+      d: delete x via n1                    => ok linearizable
+      crash n3
+      run 100ms
+      b again via n1                        => CONDITION_FAILED
+      a again via n1                        => ok linearizable replayed
+      s: snapshot x y via n1                => absent 1 linearizable
+    `,
+  },
+  {
+    name: 'S7 idempotency key',
+    title: 'operations in different slots share the outcome of their idempotency key',
+    text: `${BOTH_ZERO}
+      a: atomic x=1 y=1 op-id one via n3    => ok linearizable
+      b: atomic x?absent y=2 op-id two via n3 => CONDITION_FAILED
+      d: delete x via n1                    => ok linearizable
+      e: atomic x?absent y=2 op-id two via n2 => CONDITION_FAILED
+      f: atomic x=1 y=1 op-id one via n2    => ok quorum replayed
+      g: atomic x=3 op-id one via n1        => OP_MISMATCH
+      s: snapshot x y via n1                => absent 1 linearizable
+    `,
+  },
+];

@@ -1,0 +1,46 @@
+import test from 'ava';
+import { drawMemberPlan, drawPlan } from '../plan/draw-plan.js';
+import { runPlan } from '../run-plan.js';
+import { withTransactions } from './draw-transaction-plan.js';
+import { hasSerialOrder, type Step } from './serial-order.js';
+
+const SEEDS = 25;
+
+for (const [faults, flag, draw] of [
+  ['random faults', '', drawPlan],
+  ['membership changes', ' --members', drawMemberPlan],
+] as const)
+  test(`transactions are strictly serializable in ${SEEDS} runs with ${faults}`, (t) => {
+    t.timeout(600_000);
+    let checked = 0;
+    for (let seed = 1; seed <= SEEDS; seed += 1) {
+      const { violation, operations } = runPlan(withTransactions(draw(seed)));
+      t.is(violation, undefined, `npm run sim -- --transactions${flag} --seed ${seed} --replay`);
+      checked += operations;
+    }
+    t.true(checked > 10 * SEEDS, `${checked} operations succeeded`);
+  });
+
+test('a lock whose check fails leaves the owner path when that path has no majority', (t) => {
+  t.is(runPlan(withTransactions(drawPlan(913_300_116))).violation, undefined);
+});
+
+function step(start: number, end: number, fields: Partial<Step>): Step {
+  return { name: '', start, end, outcome: 'applied', reads: {}, rejects: {}, writes: {}, ...fields };
+}
+
+test('the search rejects fractured reads, stale reads, write skew and false conflicts', (t) => {
+  const holds = (...steps: Step[]) => hasSerialOrder(steps, ['a', 'b']);
+  const both = step(0, 5, { writes: { a: '1', b: '1' } });
+  t.true(holds(both, step(1, 2, { reads: { a: null, b: null } }), step(3, 4, { reads: { a: '1', b: '1' } })));
+  t.false(holds(both, step(1, 2, { reads: { a: '1', b: null } })));
+  t.false(holds(both, step(6, 7, { reads: { a: null } })));
+  t.false(holds(both, step(6, 7, { rejects: { a: '1' } })));
+  t.false(holds({ ...both, outcome: 'notApplied' }, step(6, 7, { reads: { a: '1' } })));
+  t.false(
+    holds(
+      step(0, 2, { reads: { a: null }, writes: { b: '1' } }),
+      step(1, 3, { reads: { b: null }, writes: { a: '2' } }),
+    ),
+  );
+});

@@ -1,0 +1,296 @@
+/** Runs random transactions, snapshots, scans and single-key calls on shared keys, and checks strict serializability. */
+import type { Ballot } from '../../../src/core/register/ballot.js';
+import { LOOK_UP, makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
+import type { MutateRequest, Reply, Request, ValueReply } from '../../../src/core/request.js';
+import { slotKey } from '../../../src/core/transaction/slot.js';
+import { failedKeyOf, isMismatch, snapshotIn } from '../../../src/core/transaction/transaction-replies.js';
+import { transactionOf, type TransactionItem } from '../../../src/core/register/transaction.js';
+import { text } from '../checkers/recorder.js';
+import { describeReply } from '../checkers/transcript.js';
+import { Violation } from '../checkers/violation.js';
+import type { SimClientOptions } from '../cluster/sim-client.js';
+import type { SimNode } from '../cluster/sim-node.js';
+import { Prng } from '../plan/prng.js';
+import { hasSerialOrder, type Step, type Values } from './serial-order.js';
+
+type Options = Pick<SimClientOptions, 'plan' | 'cluster' | 'unanswered' | 'trace' | 'onInvoke'>;
+
+interface Write {
+  readonly step: Step;
+  readonly request: MutateRequest;
+  /** The attempts that were sent and not definitely refused. */
+  unresolved: number;
+}
+
+const UNLOCKED_WITHIN_MS = 10_000;
+const FINAL_TIMEOUT_MS = 4_000;
+const KINDS = ['commit', 'commit', 'commit', 'commit', 'write', 'snapshot', 'snapshot', 'get', 'get', 'scan'] as const;
+
+export class TransactionWorkload {
+  readonly #keys: readonly string[];
+  readonly #random: Prng;
+  readonly #steps: Step[] = [];
+  readonly #writes = new Map<string, Write>();
+  /** The last linearizable read of each key. */
+  readonly #seen = new Map<string, { expect: Expectation; value: string | null }>();
+  /** The values of transactions that any read has returned, at any level. */
+  readonly #revealed = new Set<string>();
+  #events = 0;
+  #isStopped = false;
+
+  constructor(private readonly options: Options) {
+    this.#keys = options.plan.transactions!.keys;
+    this.#random = new Prng(options.plan.seed, 'transaction workload');
+  }
+
+  /** The number of operations that took effect or returned a linearizable result. */
+  get operations(): number {
+    return this.#steps.filter(({ outcome }) => outcome === 'applied').length;
+  }
+
+  runClient(client: string, operations: number, done: () => void): void {
+    const { cluster, plan, onInvoke } = this.options;
+    if (operations === 0) return done();
+    cluster.scheduler.atTime(this.#random.around(plan.workload.thinkMs), undefined, () => {
+      if (this.#isStopped) return;
+      const timeoutMs = this.#random.between(plan.workload.timeoutMs.low, plan.workload.timeoutMs.high);
+      let hasEnded = false;
+      const next = (): void => {
+        if (!hasEnded) this.runClient(client, operations - 1, done);
+        hasEnded = true;
+      };
+      onInvoke();
+      const kind = this.#random.pick(KINDS);
+      const name = `${client}.${operations}`;
+      if (kind === 'commit' || kind === 'write') this.#write(name, kind, timeoutMs, next);
+      else this.#read(name, this.#readRequest(kind, this.#someKeys(), timeoutMs), next);
+      cluster.scheduler.atTime(timeoutMs + 50, undefined, next);
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Call when the cluster has healed. */
+  check(replicasOf: (key: string) => readonly string[]): void {
+    const { cluster } = this.options;
+    const isLocked = (key: string): boolean =>
+      replicasOf(key).some((node) => cluster.node(node).disk.synced(key)?.state?.intent != null);
+    cluster.run(cluster.scheduler.nowMs + UNLOCKED_WITHIN_MS, () => !this.#keys.some(isLocked));
+    if (this.#keys.some(isLocked)) throw new Violation('no key stays locked', this.#keys.filter(isLocked).join());
+    for (const write of this.#writes.values())
+      if (write.step.outcome === 'unknown') this.#await((done) => this.#resolve(write, done));
+    const snapshot = (): boolean =>
+      this.#await((done) => this.#read('final', this.#readRequest('snapshot', this.#keys, FINAL_TIMEOUT_MS), done))
+        ?.kind === 'page';
+    if (![1, 2, 3].some(snapshot)) throw new Violation('a healed cluster answers', 'the final snapshot failed');
+    for (const write of this.#writes.values()) if (write.unresolved === 0) this.#decide(write, 'notApplied');
+    for (const name of this.#revealed) this.#decide(this.#writes.get(name)!, 'applied');
+    const verdict = hasSerialOrder(this.#steps, this.#keys);
+    if (verdict === true) return;
+    const history = this.#steps.map((step) => JSON.stringify(step)).join('\n');
+    throw new Violation(verdict === false ? 'strict serializability' : 'the search reaches a verdict', history);
+  }
+
+  #write(name: string, kind: 'commit' | 'write', timeoutMs: number, done: () => void): void {
+    const random = this.#random;
+    const { hedges, retries, lateCopies } = this.options.plan.workload;
+    const items = (kind === 'commit' ? this.#someKeys() : [random.pick(this.#keys)]).map((key) =>
+      this.#item(name, key, kind),
+    );
+    const reads = items
+      .filter(({ expect }) => expect !== null)
+      .map(({ key }) => [key, this.#seen.get(key)?.value ?? null]);
+    const writes = items.filter(({ write }) => write !== null).map(({ key, write }) => [key, write!.value && name]);
+    const step = this.#addStep(name, this.#events++, {
+      reads: Object.fromEntries(reads) as Values,
+      writes: Object.fromEntries(writes) as Values,
+      outcome: 'unknown',
+      end: Infinity,
+    });
+    const action = random.chance(0.2) ? 'try' : 'commit';
+    const opId = random.chance(0.4) ? name : null;
+    const create = (): MutateRequest =>
+      kind === 'commit'
+        ? { ...this.#request(this.#slot(), transactionOf(action, items), timeoutMs), name: opId }
+        : this.#request(items[0]!.key, singleWrite(items[0]!), timeoutMs);
+    const write = { step, request: create(), unresolved: 0 };
+    this.#writes.set(name, write);
+    this.options.trace(`${kind} ${JSON.stringify(step)}`);
+    const attempt = (left: number): void => {
+      // Another process repeats an idempotency key under its own operation id, and in another slot.
+      const request =
+        write.request.name !== null && action === 'commit' && random.chance(0.5) ? create() : write.request;
+      write.unresolved += 1;
+      this.#send(name, request, (reply) => {
+        this.#onWriteReply(write, reply);
+        if (step.outcome !== 'unknown' || this.#isStopped) done();
+        else if (left > 0 && random.chance(retries)) attempt(left - 1);
+        else if (random.chance(0.5)) this.#resolve(write, done);
+        else done();
+      });
+    };
+    attempt(2);
+    const { scheduler } = this.options.cluster;
+    if (random.chance(hedges)) scheduler.atTime(random.around(20), undefined, () => attempt(0));
+    if (random.chance(lateCopies)) scheduler.atTime(random.between(20, 350), undefined, () => attempt(0));
+  }
+
+  #item(name: string, key: string, kind: 'commit' | 'write'): TransactionItem {
+    const random = this.#random;
+    const expect = random.chance(0.4) ? (this.#seen.get(key)?.expect ?? 'absent') : null;
+    if (kind === 'commit' && expect !== null && random.chance(0.3)) return { key, expect, write: null };
+    const value = random.chance(0.2) ? null : new TextEncoder().encode(name);
+    return { key, expect, write: { value, encoding: 'bytes', ttlMs: 0 } };
+  }
+
+  #onWriteReply(write: Write, reply: Reply): void {
+    const { step, request } = write;
+    const { mutation } = request.operation;
+    if (reply.kind === 'mutated') this.#decide(write, 'applied');
+    else if (isMismatch(reply)) {
+      this.#decide(write, 'notApplied');
+      const key = mutation.kind === 'transaction' ? failedKeyOf(mutation, reply) : request.key;
+      if (key !== undefined) this.#addStep(step.name, step.start, { rejects: { [key]: step.reads[key]! } });
+    } else if (reply.kind === 'error' && reply.error.definite) write.unresolved -= 1;
+  }
+
+  #resolve(write: Write, done: (reply: Reply) => void): void {
+    const { request, step } = write;
+    const lookUp = request.operation.mutation.kind === 'transaction' ? transactionOf('resolve', []) : LOOK_UP;
+    const operation = makeOperation(request.name === null ? request.operation.id : this.#newId(), 'consensus', lookUp);
+    this.#send(`resolve ${step.name}`, { ...request, operation, timeoutMs: FINAL_TIMEOUT_MS }, (reply) => {
+      if (reply.kind === 'mutated') this.#decide(write, 'applied');
+      else if (isMismatch(reply)) this.#decide(write, 'notApplied');
+      done(reply);
+    });
+  }
+
+  #decide({ step }: Write, outcome: Step['outcome']): void {
+    if (step.outcome === outcome) return;
+    if (step.outcome !== 'unknown')
+      throw new Violation('one outcome per operation', `${step.name} was ${step.outcome}, and then ${outcome}`);
+    step.outcome = outcome;
+    step.end = this.#events++;
+  }
+
+  #readRequest(kind: 'snapshot' | 'get' | 'scan', keys: readonly string[], timeoutMs: number): Request {
+    const level = this.#random.pick(['ONE', 'QUORUM', 'QUORUM', 'QUORUM', 'ALL'] as const);
+    if (kind === 'get') return { kind, key: keys[0]!, level, allowStale: false, timeoutMs };
+    if (kind === 'scan')
+      return { kind, from: 't', to: 'u', reverse: false, limit: 10, returns: 'values', level, timeoutMs };
+    const items = keys.map((key) => ({ key, expect: null, write: null }));
+    return this.#request(this.#slot(), transactionOf('snapshot', items), timeoutMs);
+  }
+
+  #read(name: string, request: Request, done: (reply: Reply) => void): void {
+    const start = this.#events++;
+    const record = (
+      keys: readonly string[],
+      readOf: (key: string) => ValueReply | undefined,
+      isLinearizable: boolean,
+    ): void => {
+      const reads = Object.fromEntries(keys.map((key) => [key, this.#observe(key, readOf(key), isLinearizable)]));
+      if (isLinearizable) this.#addStep(name, start, { reads });
+    };
+    this.#send(name, request, (reply) => {
+      if (reply.kind === 'value' && request.kind === 'get')
+        record([request.key], () => reply, reply.receipt.guarantee === 'linearizable');
+      else if (reply.kind === 'page' && request.kind === 'scan') {
+        const { policy, faults } = this.options.plan;
+        const isExact = policy === 'PC/EC' && request.level !== 'ONE' && faults.every(({ kind }) => kind !== 'policy');
+        for (const key of this.#keys.filter((one) => one <= (reply.through ?? 'u')))
+          record([key], () => reply.items[reply.keys.indexOf(key)], isExact);
+      } else if (
+        reply.kind === 'page' &&
+        request.kind === 'mutate' &&
+        request.operation.mutation.kind === 'transaction'
+      ) {
+        // These keys get no LWW writes, so a snapshot is exact under every policy.
+        const { values } = snapshotIn(reply);
+        record(
+          request.operation.mutation.items.map(({ key }) => key),
+          (key) => values.get(key),
+          true,
+        );
+      }
+      done(reply);
+    });
+  }
+
+  #observe(key: string, read: ValueReply | undefined, isLinearizable: boolean): string | null {
+    const value = read?.value == null ? null : text(read.value);
+    if (isLinearizable) this.#seen.set(key, { value, expect: value === null ? 'absent' : read!.version });
+    if (value !== null && this.#writes.get(value)!.request.key !== key) this.#revealed.add(value);
+    return value;
+  }
+
+  #addStep(name: string, start: number, fields: Partial<Step>): Step {
+    const step: Step = {
+      name,
+      start,
+      end: this.#events++,
+      outcome: 'applied',
+      reads: {},
+      rejects: {},
+      writes: {},
+      ...fields,
+    };
+    this.#steps.push(step);
+    return step;
+  }
+
+  #send(name: string, request: Request, onReply: (reply: Reply) => void): void {
+    const { cluster, plan, unanswered, trace } = this.options;
+    const { clientDelayMs, clientDrop } = plan.workload;
+    const node = this.#someNode();
+    const { host } = node;
+    if (!node.running) return;
+    cluster.scheduler.after(this.#random.around(clientDelayMs), host, () => {
+      const arrival = { host, name: `${name} at ${node.name}` };
+      unanswered.set(arrival, arrival);
+      trace(`${name} arrives at ${node.name}`);
+      node.execute(request, (reply) => {
+        if (!unanswered.delete(arrival)) throw new Violation('every request is answered once', arrival.name);
+        trace(`${node.name} answers ${name}: ${describeReply(reply)}`);
+        if (this.#isStopped || !this.#random.chance(clientDrop))
+          cluster.scheduler.after(this.#random.around(clientDelayMs), undefined, () => onReply(reply));
+      });
+    });
+  }
+
+  #await(start: (done: (reply: Reply) => void) => void): Reply | undefined {
+    const { cluster } = this.options;
+    let result: Reply | undefined;
+    start((reply) => (result = reply));
+    cluster.run(cluster.scheduler.nowMs + FINAL_TIMEOUT_MS + 1_000, () => result !== undefined);
+    return result;
+  }
+
+  #request(key: string, mutation: Mutation, timeoutMs: number): MutateRequest {
+    const operation = makeOperation(this.#newId(), 'consensus', mutation);
+    return { kind: 'mutate', key, level: 'QUORUM', operation, name: null, timeoutMs };
+  }
+
+  #newId(): Ballot {
+    return { time: this.#someNode().now(), node: 'client', incarnation: this.#random.hex64(), sub: 0 };
+  }
+
+  #someNode(): SimNode {
+    return this.#random.pick(this.options.cluster.nodes);
+  }
+
+  #slot(): string {
+    return slotKey(this.#random.below(this.options.plan.transactions!.slots));
+  }
+
+  #someKeys(): string[] {
+    return this.#random.shuffle(this.#keys).slice(0, this.#random.pick([2, 2, 3, 6]));
+  }
+}
+
+function singleWrite({ expect, write }: TransactionItem): Mutation {
+  const { value, encoding, ttlMs } = write!;
+  return value === null ? { kind: 'delete', expect } : { kind: 'put', value, encoding, ttlMs, expect };
+}
