@@ -1,0 +1,193 @@
+/** Transfers between accounts on real processes, through kills, partitions, a membership change and a backup. */
+import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
+import { AdminPool } from '../../../src/adapters/grpc/admin/admin-pool.js';
+import { connect, type Client } from '../../../src/index.js';
+import { until } from '../../until.js';
+import { putAll, untilAnswered } from '../calls/client-helpers.js';
+import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
+import { ACCOUNTS, BALANCE, commitTransfer, sumOf, TOTAL, type Transfer } from './bank.js';
+
+/** These sort between the accounts, so that a backup reads the accounts at different times. */
+const FILLERS = Array.from({ length: 2_400 }, (_, index) => ({ key: `account/3/${index}`, value: index }));
+
+class ClientProcess {
+  /** The transfer in progress, and the number that were applied before it. */
+  latest: { readonly transfer?: Transfer; readonly applied: number } = { applied: 0 };
+  readonly child: ChildProcess;
+  readonly #closed: Promise<unknown>;
+
+  constructor(
+    cluster: ChaosCluster,
+    readonly counter: string,
+  ) {
+    this.child = fork(new URL('bank-client.js', import.meta.url), [cluster.addresses.join(','), counter], {
+      execArgv: [],
+    });
+    this.child.on('message', (message: ClientProcess['latest']) => (this.latest = message));
+    this.#closed = once(this.child, 'close');
+  }
+
+  async kill(): Promise<void> {
+    this.child.kill('SIGKILL');
+    await this.#closed;
+  }
+
+  async transfers(count: number): Promise<void> {
+    const goal = this.latest.applied + count;
+    await until(() => {
+      if (this.child.exitCode !== null) throw new Error(`the client of ${this.counter} failed`);
+      return this.latest.applied >= goal;
+    });
+  }
+}
+
+class Bank {
+  readonly clients: ClientProcess[] = [];
+  readonly totals: number[] = [];
+  readonly #pool = new AdminPool(undefined);
+  readonly #auditing: Promise<void>;
+  #isOver = false;
+
+  constructor(
+    t: ExecutionContext,
+    readonly cluster: ChaosCluster,
+    readonly db: Client,
+  ) {
+    for (let count = 0; count < 3; count += 1) this.#addClient();
+    this.#auditing = until(async () => {
+      this.totals.push(sumOf(await untilAnswered(() => db.snapshot<number>(ACCOUNTS))));
+      return this.#isOver;
+    });
+    t.teardown(async () => {
+      await Promise.all(this.clients.map((client) => client.kill()));
+      this.#pool.close();
+    });
+  }
+
+  get running(): ClientProcess[] {
+    return this.clients.filter(({ child }) => !child.killed);
+  }
+
+  /** Waits for more transfers from every client, and for more snapshots. */
+  async progress(): Promise<void> {
+    const goal = this.totals.length + 3;
+    await Promise.all([...this.running.map((one) => one.transfers(10)), until(() => this.totals.length >= goal)]);
+  }
+
+  async replaceClient(): Promise<void> {
+    const client = this.running[0]!;
+    await once(client.child, 'message');
+    await client.kill();
+    this.#addClient();
+  }
+
+  stopSnapshots(): Promise<void> {
+    this.#isOver = true;
+    return this.#auditing;
+  }
+
+  /** Counts the locked copies. Unlike a read, inspecting does not recover a lock. */
+  async locks(except?: string): Promise<number> {
+    const keys = [...ACCOUNTS, ...this.clients.map(({ counter }) => counter)];
+    const nodes = this.cluster.nodes.filter(({ id }) => id !== except);
+    const asked = nodes.flatMap(({ address }) =>
+      keys.map((key) => untilAnswered(() => this.#pool.at(address).inspect(key, 30_000))),
+    );
+    const reports = await Promise.all(asked);
+    return reports.filter(({ lock, node, replicas }) => lock && replicas.some((one) => one.node === node)).length;
+  }
+
+  /** Kills a coordinator and all clients, repeatedly until that leaves locks behind. Returns their number. */
+  async abandonLocks(node: string): Promise<number> {
+    for (;;) {
+      await Promise.all(this.running.map((one) => one.transfers(5)));
+      await Promise.all([this.cluster.kill(node), ...this.running.map((one) => one.kill())]);
+      const locks = await this.locks(node);
+      if (locks > 0) return locks;
+      await this.cluster.heal();
+      for (let count = 0; count < 3; count += 1) this.#addClient();
+    }
+  }
+
+  #addClient(): void {
+    this.clients.push(new ClientProcess(this.cluster, `transfers/${this.clients.length}`));
+  }
+}
+
+async function checkRetries(t: ExecutionContext, { db, clients }: Bank): Promise<void> {
+  for (const { counter, latest } of clients) {
+    const first = await commitTransfer(db, latest.transfer!);
+    const after = await db.get<number>(counter);
+    t.is(after.value, latest.applied + (first === 'failed' ? 0 : 1), `${counter}: ${first}`);
+    t.is(await commitTransfer(db, latest.transfer!), first === 'failed' ? 'failed' : 'replayed');
+    t.is((await db.get(counter)).version, after.version);
+  }
+  t.is(sumOf(await db.snapshot<number>(ACCOUNTS)), TOTAL);
+}
+
+async function checkRestore(t: ExecutionContext, folder: string): Promise<void> {
+  for (const args of [
+    ['backup', 'b', '--verify'],
+    ['restore', 'b', '--nodes', '1'],
+    ['up', '--detach', ...(await ownPorts())],
+  ]) {
+    const { code, err } = await cliIn(folder)(...args);
+    t.is(code, 0, err);
+  }
+  await using db = await connect({ cluster: join(folder, '.fulcrum', 'cluster.json'), timeoutMs: 30_000 });
+  t.is(sumOf(await db.snapshot<number>(ACCOUNTS)), TOTAL);
+}
+
+test('transfers keep their total in snapshots and a backup, leave no lock and apply once, under faults', async (t) => {
+  t.timeout(600_000);
+  const folder = await workFolder(t);
+  const cluster = await startChaosCluster({ toxiproxy: 'embedded' });
+  t.teardown(() => cluster.stop());
+  const db = await cluster.connect({ timeoutMs: 30_000 });
+  await putAll(db, [...FILLERS, ...ACCOUNTS.map((key) => ({ key, value: BALANCE }))]);
+  const bank = new Bank(t, cluster, db);
+  await bank.progress();
+
+  // The rate limit makes the backup overlap with the faults.
+  const backup = new RunningCli(folder, ['backup', 'b', '--cluster', cluster.file, '--rate', '20000', '--json']);
+  t.teardown(() => void backup.child.kill('SIGKILL'));
+  await until(() => existsSync(join(folder, 'b')) || backup.child.exitCode !== null);
+  const faults = [
+    () => cluster.kill('n1'),
+    () => cluster.partition('n2 | n1 n3'),
+    () => cluster.add(),
+    () => cluster.partition('n3 > n1'),
+  ];
+  for (const fault of faults) {
+    await Promise.all([fault(), bank.replaceClient()]);
+    await bank.progress();
+    await cluster.heal();
+  }
+  const { code, out, err } = await backup.finished;
+  t.is(code, 0, out + err);
+  t.true((JSON.parse(out) as { overrides: number }).overrides > 0);
+  await bank.stopSnapshots();
+  t.deepEqual([...new Set(bank.totals)], [TOTAL]);
+
+  const locks = await bank.abandonLocks('n2');
+  const killedMs = performance.now();
+  await cluster.heal();
+  const healedMs = performance.now();
+  await until(async () => (await bank.locks()) === 0);
+  const since = (ms: number): number => Math.round(performance.now() - ms);
+  t.log(
+    `${locks} locked copies were released ${since(killedMs)} ms after the kill, ${since(healedMs)} ms after the restart`,
+  );
+  t.log(
+    `${bank.clients.reduce((sum, { latest }) => sum + latest.applied, 0)} transfers, ${bank.totals.length} snapshots`,
+  );
+
+  await checkRetries(t, bank);
+  await cluster.stop();
+  await checkRestore(t, folder);
+});
