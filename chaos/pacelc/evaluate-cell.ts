@@ -4,6 +4,7 @@
  */
 import { GUARANTEES, type Guarantee } from '../../src/core/receipt.js';
 import type { CheckResult } from '../check.js';
+import type { ReplicaDump } from '../checkers/convergence.js';
 import { checkLinearizability } from '../checkers/linearizability.js';
 import { byKey, isAcknowledged, isMutation, pairOperations, type Operation } from '../checkers/operation.js';
 import type { Outcome } from '../checkers/verdict.js';
@@ -46,11 +47,13 @@ export interface Cell extends Phase {
 /** Returns whether the cluster reported this write as discarded in a conflict. `value` is formatted by `labelOf`. */
 export type IsListed = (key: string, value: string) => boolean;
 
+/** @param beforeHeal - each node's records at the end of a partition */
 export function evaluateCell(
   phase: Phase,
   history: readonly HistoryEvent[],
   result: CheckResult,
   isListed: IsListed = () => false,
+  beforeHeal: readonly ReplicaDump[] = [],
 ): Cell[] {
   const operations = pairOperations(history);
   const ages = new Map(readAges(operations).map(({ read, staleMs }) => [read, staleMs]));
@@ -71,7 +74,7 @@ export function evaluateCell(
       staleShare: reads === 0 ? null : staleReads / reads,
       staleMaxMs,
       warnedShare: staleReads === 0 ? 0 : stalenessOf(warned, ages).staleReads / staleReads,
-      ...lostOf(operations, side, isListed),
+      ...lostOf(operations, side, isListed, beforeHeal),
       claimed: claimsOf(answered),
       verdict: result.verdict,
       looksLinearizable: answered.length === 0 ? null : looksLinearizable(operations, side),
@@ -88,13 +91,18 @@ function claimsOf(answered: readonly Operation[]): Record<Guarantee, number> {
 /**
  * Counts the keys on which one side of a partition lost its last write: the final value is older, or is the other
  * side's.
+ *
+ * Overlapping writes can be acknowledged in either order, so the one acknowledged last may already be overwritten on its
+ * own side. The heal then discards the write that the side held, and the conflict ledger must list that one.
  */
 function lostOf(
   operations: readonly Operation[],
   side: Side,
   isListed: IsListed,
+  beforeHeal: readonly ReplicaDump[],
 ): Pick<Cell, 'lostKeys' | 'writtenKeys' | 'listedKeys'> {
   let [lostKeys, writtenKeys, listedKeys] = [0, 0, 0];
+  const replicas = beforeHeal.filter(({ node }) => isOnSide(side, node));
   for (const [key, ofKey] of byKey(operations)) {
     const last = ofKey
       .filter((one) => isAcknowledged(one) && one.receipt?.superseded !== true && isOnSide(side, groupOf(one.process)))
@@ -105,11 +113,14 @@ function lostOf(
     const final = ofKey.findLast(({ kind, outcome, final: isFinal }) => kind === 'get' && outcome === 'ok' && isFinal);
     if (last === undefined || final === undefined) continue;
     writtenKeys += 1;
-    const shown = ofKey.find((one) => isMutation(one) && one.value === final.value);
-    const isKept = shown !== undefined && isOnSide(side, groupOf(shown.process)) && shown.endMs >= last.startMs;
-    if (isKept) continue;
+    const mayBeLast = ofKey.filter(
+      (one) => isMutation(one) && isOnSide(side, groupOf(one.process)) && one.endMs >= last.startMs,
+    );
+    if (mayBeLast.some(({ value }) => value === final.value)) continue;
     lostKeys += 1;
-    if (isListed(key, last.value ?? '')) listedKeys += 1;
+    const held = mayBeLast.filter(({ value }) => replicas.some(({ records }) => records.get(key)?.digest === value));
+    const discarded = held.length > 0 ? held : [last];
+    if (discarded.every(({ value }) => isListed(key, value ?? ''))) listedKeys += 1;
   }
   return { lostKeys, writtenKeys, listedKeys };
 }

@@ -63,7 +63,8 @@ only during that time.
   **warned** is the share of them whose receipts had [\`mayDiverge\`](policies.md#the-maydiverge-warning).
 - **stalest**: the longest time from such an acknowledgement to the start of the stale read.
 - **lost after heal**: keys whose last acknowledged write on this side was gone once the replicas had converged.
-  **listed** counts those recorded in the conflict ledger.
+  **listed** counts those recorded in the conflict ledger. Of overlapping writes, the last is the one that the side held
+  just before the heal.
 - **claimed**: the guarantee in the receipts.
 - **held**: whether all checkers passed (linearizability, sessions, lost and duplicate writes, receipts, convergence).
   **this side only** means that they passed, but that this side missed the other side's writes or lost its own.

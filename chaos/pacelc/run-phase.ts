@@ -7,6 +7,7 @@ import type { Client } from '../../src/client/client.js';
 import { LEVELS } from '../../src/core/level.js';
 import { ChaosCluster } from '../chaos-cluster.js';
 import type { CheckResult } from '../check.js';
+import type { ReplicaDump } from '../checkers/convergence.js';
 import type { HistoryEvent } from '../history.js';
 import { labelOf } from '../history-writer.js';
 import { Callers } from '../run/callers.js';
@@ -15,7 +16,7 @@ import { judge } from '../run/run-scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
 import { keysOf, halfAndHalf } from '../workloads.js';
 import { burst, claimsLinearizable } from './burst.js';
-import { PARTITION, SLOW_MS, type Phase } from './cells.js';
+import { isOnSide, PARTITION, sidesOf, SLOW_MS, type Phase } from './cells.js';
 import { evaluateCell, type Cell, type IsListed } from './evaluate-cell.js';
 
 interface PhaseOptions {
@@ -44,6 +45,7 @@ const CALLERS = 4;
 const PAUSE_MS = 0.5;
 const CALL_TIMEOUT_MS = 2_000;
 const CONVERGENCE_TIMEOUT_MS = 60_000;
+const SIDE_CONVERGENCE_TIMEOUT_MS = 1_000;
 const CONFLICTS_MAX = 100_000;
 
 export async function runPhase(phase: Phase, options: PhaseOptions): Promise<PhaseResult> {
@@ -61,6 +63,7 @@ export async function runPhase(phase: Phase, options: PhaseOptions): Promise<Pha
   await sleep(seconds * 1_000);
   await callers.stop();
   const more = claimsLinearizable(phase) ? await burst(phase, { clients, seed, wanted: options.burst }) : undefined;
+  const beforeHeal = await readSides(phase, options, keys);
   await cluster.heal();
   const all = [...keys, ...(more?.keys ?? [])];
   const reader = { clients, replicas: clients.size, keys: all };
@@ -73,7 +76,7 @@ export async function runPhase(phase: Phase, options: PhaseOptions): Promise<Pha
     await readFinals(more.keys, last, more.history);
     results.push(judge(more.history, clients.size));
   }
-  return { cells: evaluateCell(phase, history, result, await listedIn(cluster)), ...totalsOf(results) };
+  return { cells: evaluateCell(phase, history, result, await listedIn(cluster), beforeHeal), ...totalsOf(results) };
 }
 
 /** Runs unmeasured calls at every level to warm up the JIT compilers, particularly the JVM's. */
@@ -83,6 +86,20 @@ export async function warmUp({ clients, seconds, seed }: Omit<PhaseOptions, 'clu
   const callers = new Callers({ clients, workloads, seed, pauseMs: PAUSE_MS, into: [] });
   await sleep(seconds * 1_000);
   await callers.stop();
+}
+
+/** Reads the records on each side of a partition, for comparison with the conflict ledger, which only Fulcrum has. */
+async function readSides(
+  { engine, condition }: Phase,
+  { clients }: PhaseOptions,
+  keys: readonly string[],
+): Promise<ReplicaDump[]> {
+  if (engine !== 'fulcrum' || condition !== 'partition') return [];
+  const sides = sidesOf(condition).map((side) => {
+    const own = new Map([...clients].filter(([node]) => isOnSide(side, node)));
+    return awaitConvergence({ clients: own, replicas: own.size, keys }, SIDE_CONVERGENCE_TIMEOUT_MS);
+  });
+  return (await Promise.all(sides)).flatMap(({ dumps }) => dumps);
 }
 
 /**

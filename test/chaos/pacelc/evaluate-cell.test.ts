@@ -100,6 +100,42 @@ test('PACELC results count the lost writes that the cluster reported as conflict
   t.is(listed('a'), 0);
 });
 
+for (const { what, n2, n3 = n2, ledger, listed } of [
+  { what: 'the ledger has the held write, which was not acknowledged last', n2: 'fast', ledger: 'fast', listed: 1 },
+  { what: 'the ledger has the held write, which was acknowledged last', n2: 'slow', ledger: 'slow', listed: 1 },
+  {
+    what: 'the ledger has only an overwritten write that was acknowledged first',
+    n2: 'slow',
+    ledger: 'fast',
+    listed: 0,
+  },
+  {
+    what: 'the ledger has only an overwritten write that was acknowledged last',
+    n2: 'fast',
+    ledger: 'slow',
+    listed: 0,
+  },
+  { what: 'the side held an older write than both', n2: 'old', ledger: 'old', listed: 0 },
+  { what: 'the ledger has only one of two held writes', n2: 'fast', n3: 'slow', ledger: 'fast', listed: 0 },
+]) {
+  test(`a key that lost two overlapping writes counts as ${listed === 1 ? 'listed' : 'unlisted'} if ${what}`, (t) => {
+    const history = [
+      { by: 'n2.1', from: 0, to: 5, value: 'old' },
+      { by: 'n2.1', from: 10, to: 45, value: 'slow' },
+      { by: 'n3.1', from: 11, to: 38, value: 'fast' },
+      { by: 'n1.1', from: 50, to: 52, value: 'minority' },
+      last('minority'),
+    ].flatMap(told);
+    const beforeHeal = Object.entries({ n1: 'minority', n2, n3 }).map(([node, digest]) => ({
+      node,
+      records: new Map([['k', { ballot: digest, version: digest, digest }]]),
+    }));
+    const phase = { engine: 'fulcrum', policy: 'PA/EL', level: 'ONE', condition: 'partition' } as const;
+    const [majority] = evaluateCell(phase, history, check(history), (_, value) => value === ledger, beforeHeal);
+    t.deepEqual([majority?.lostKeys, majority?.listedKeys], [1, listed]);
+  });
+}
+
 test('without a partition, a write counts as lost only if an older write survives', (t) => {
   const [first, second] = [
     { by: 'n1.1', from: 0, to: 10, value: 'a' },
