@@ -42,12 +42,15 @@ export interface BenchOptions {
   readonly growth?: boolean;
   /** Duration of the endurance run, in minutes. */
   readonly endurance?: number;
+  readonly transfers?: boolean;
   readonly redis?: boolean;
   readonly bare?: boolean;
   readonly startup?: boolean;
   readonly balancing?: boolean;
   readonly largeValues?: boolean;
   readonly hotKey?: boolean;
+  /** The least number of puts that `hotKey` sends through each interface. */
+  readonly puts?: number;
   readonly scans?: boolean;
   /** Number of deleted keys that precede the first live item in the range read benchmark. */
   readonly deleted: number;
@@ -90,7 +93,7 @@ Workloads: ${WORKLOAD_NAMES.join(', ')}.
 Workloads of --peers: ${COMPARED_NAMES.join(', ')}.
 Steps of --capacity: ${STEP_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
-Each flag from --paging to --baseline (except --chart, --deleted and --stores) selects a benchmark mode, as does --profile.
+Each flag from --paging to --baseline (except --chart, --deleted, --puts and --stores) selects a benchmark mode, as does --profile.
 Choose at most one mode (except --paging with --watching, and --capacity with --baseline). A flag that the mode does not use is an error.
 ${Object.entries(MODE_DEFAULTS).map(defaultsLine).join('\n')}
 
@@ -112,7 +115,7 @@ Examples:
   npm run bench -- --startup --keys 1000000
   npm run bench -- --balancing --markdown balancing.md
   npm run bench -- --large-values
-  npm run bench -- --hot-key
+  npm run bench -- --hot-key --puts 100000
   npm run bench -- --peers --check-marks --markdown peers.md
   npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
   npm run bench -- --capacity --sizes 200000 --only gets,restart --data filled --baseline ../before
@@ -231,12 +234,14 @@ function withModes(command: Command): Command {
       'measure throughput, memory and disk use under continuous overwrites',
       number(0.01, 1_440),
     )
+    .option('--transfers', 'with --endurance: run transactions between --keys accounts instead')
     .option('--redis', "run redis-benchmark against a node's Redis port, the fulcrum redis proxy and Redis")
     .option('--bare', 'compare Fulcrum with a minimal cluster that does only network and disk I/O')
     .option('--startup', 'measure the restart time of a killed node that stores --keys keys')
     .option('--balancing', "compare the TCP load balancer (L4) with the SDK's routing by key (L7)")
     .option('--large-values', 'measure the throughput of 1 MiB puts with 1 to 64 concurrent callers')
     .option('--hot-key', 'count failed puts to one key, and compare increment with update')
+    .option('--puts <number>', 'with --hot-key: least number of puts through each interface', integer(1, KEYS_MAX))
     .option('--scans', 'measure range reads with --keys keys and a tenth of them, and behind --deleted keys')
     .option('--deleted <number>', 'with --scans: deleted keys before the first live one', integer(1, KEYS_MAX), 30_000)
     .option('--peers', 'compare Fulcrum with Redis, etcd and NATS JetStream, if installed')

@@ -15,6 +15,7 @@ export const FULCRUM = 'Fulcrum';
 export const FULCRUM_GUARANTEES: Guarantees = {
   put: 'synced on two',
   putOnce: 'opId, remembered for 24 hours',
+  putBoth: 'strictly serializable',
   get: 'from one replica',
   getLinearizable: 'linearizable',
   page: 'each item linearizable',
@@ -37,6 +38,7 @@ export async function openCheckout(folder: string, nodes = 3, zones?: readonly s
     servers: cluster.nodes.map(({ id, pid }) => ({ name: id, pid })),
     put: (key, value) => client.put(key, value, { level: 'QUORUM' }),
     putOnce: (key, value, opId) => client.put(key, value, { level: 'QUORUM', opId }),
+    putBoth: (first, second, value) => client.atomic().put(first, value).put(second, value).commit(),
     get: get('ONE'),
     getLinearizable: get('QUORUM'),
     page: async (range, limit) => {

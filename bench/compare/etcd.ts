@@ -21,7 +21,7 @@ interface Client {
   /** Reads are linearizable by default. */
   get(key: string): Get;
   getAll(): GetAll;
-  if(key: string, column: 'Create', comparison: '==', value: number): Transaction;
+  if(key: string, column: 'Create', comparison: '==' | '>', value: number): Transaction;
   close(): void;
 }
 type Transaction = Record<'then', (...puts: Put[]) => { commit(): Promise<unknown> }>;
@@ -35,6 +35,7 @@ export const etcd: Peer = {
   guarantees: {
     put: 'synced on two',
     putOnce: 'transaction with a marker key',
+    putBoth: 'strictly serializable',
     get: 'serializable, from any member',
     getLinearizable: 'linearizable',
     page: 'linearizable snapshot of each page',
@@ -68,6 +69,8 @@ async function open(load: LoadPackage): Promise<Store> {
     put: (key, value) => client.put(key).value(value).exec(),
     putOnce: (key, value, id) =>
       client.if(id, 'Create', '==', 0).then(client.put(id).value('1'), client.put(key).value(value)).commit(),
+    putBoth: (first, second, value) =>
+      client.if(first, 'Create', '>', 0).then(client.put(first).value(value), client.put(second).value(value)).commit(),
     get: { start: (key) => client.get(key).serializable(true).buffer(), valueOf },
     getLinearizable: { start: (key) => client.get(key).buffer(), valueOf },
     page: async ({ from, to }, limit) => {

@@ -54,6 +54,7 @@ export class StoreLoad {
       'put-quorum': () => writes(() => put(keys.next(), values.next())),
       'put-new': () => writes(() => put(scatteredKey(this.#serial++), values.next())),
       'put-op-id': () => writes(() => putOnce(keys.next(), values.next(), scatteredKey(this.#serial++))),
+      'commit-two': () => writes(() => this.#putBoth()),
       'put-16k': () => writes(() => put(`large-${this.#random.below(LARGE_KEYS)}`, this.#largeValues.next())),
       'get-quorum': () => this.#reads(getLinearizable!),
       'get-one': () => this.#reads(get),
@@ -64,6 +65,13 @@ export class StoreLoad {
       'ycsb-e': () => checked(() => this.#scanOrInsert(workloadNamed('ycsb-e').scans)),
     };
     return workloads[name]();
+  }
+
+  /** Takes the keys in turn, so that the transactions in flight share none. */
+  #putBoth(): Promise<unknown> {
+    const half = Math.floor(this.keys / 2);
+    const first = this.#serial++ % half;
+    return this.store.putBoth!(this.#space.name(first), this.#space.name(half + first), this.#values.next());
   }
 
   #reads({ start, valueOf }: Read): Operations {

@@ -8,6 +8,8 @@ export interface Store extends AsyncDisposable {
   readonly putIndexed?: Write;
   /** Writes unless a write with the same `id` was applied before. */
   readonly putOnce: (key: string, value: Uint8Array, id: string) => Promise<unknown>;
+  /** Overwrites two keys atomically. */
+  readonly putBoth?: (first: string, second: string, value: Uint8Array) => Promise<unknown>;
   /** The cheapest read, which may be stale. */
   readonly get: Read;
   readonly getLinearizable?: Read;

@@ -35,6 +35,7 @@ type workloads struct {
 	client     *etcd.Client
 	valueBytes int
 	appended   atomic.Int64
+	pairs      atomic.Int64
 }
 
 func key(index int) string { return fmt.Sprintf("user-100-%08d", index) }
@@ -55,6 +56,8 @@ func (w *workloads) run(ctx context.Context, call string) error {
 		return w.put(ctx, fmt.Sprint("large-", rand.IntN(largeKeys)))
 	case "put-op-id":
 		return w.putOnce(ctx)
+	case "commit-two":
+		return w.putBoth(ctx)
 	case "get-quorum":
 		return w.read(ctx, rand.IntN(w.Keys), 1)
 	case "get-one":
@@ -102,6 +105,13 @@ func (w *workloads) putOnce(ctx context.Context) error {
 	marker := newKey()
 	_, err := w.client.Txn(ctx).If(etcd.Compare(etcd.CreateRevision(marker), "=", 0)).
 		Then(etcd.OpPut(marker, "1"), etcd.OpPut(key(rand.IntN(w.Keys)), w.value())).Commit()
+	return err
+}
+
+func (w *workloads) putBoth(ctx context.Context) error {
+	half, value := w.Keys/2, w.value()
+	first := int(w.pairs.Add(1)) % half
+	_, err := w.client.Txn(ctx).Then(etcd.OpPut(key(first), value), etcd.OpPut(key(half+first), value)).Commit()
 	return err
 }
 

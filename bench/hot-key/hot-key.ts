@@ -23,14 +23,15 @@ interface HotKey {
   readonly counters: readonly CounterRate[];
 }
 
-export async function measureHotKey({ seconds, policy }: Pick<BenchOptions, 'seconds' | 'policy'>): Promise<HotKey> {
+export async function measureHotKey(options: Pick<BenchOptions, 'seconds' | 'puts' | 'policy'>): Promise<HotKey> {
+  const { seconds, policy } = options;
   const cluster = await startCluster({ policy });
   const progress = new Progress(Object.keys(INTERFACES).length + CALLS.length);
   try {
     const puts: PutCounts[] = [];
     for (const via of Object.keys(INTERFACES)) {
       progress.begins(via);
-      const counts = await countPutFailures(cluster, via, seconds);
+      const counts = await countPutFailures(cluster, via, seconds, options.puts);
       puts.push(counts);
       progress.ended(via, { opsPerSecond: counts.putsPerSecond });
     }

@@ -31,7 +31,13 @@ export interface PutCounts {
   readonly errors: Readonly<Record<string, number>>;
 }
 
-export async function countPutFailures(cluster: LocalCluster, via: string, seconds: number): Promise<PutCounts> {
+/** Writes for at least `seconds`, and until `minPuts` puts have been sent. */
+export async function countPutFailures(
+  cluster: LocalCluster,
+  via: string,
+  seconds: number,
+  minPuts = 0,
+): Promise<PutCounts> {
   const connections: Connection[] = [];
   const key = `hot-${Object.keys(INTERFACES).indexOf(via)}`;
   const errors: Record<string, number> = {};
@@ -40,7 +46,7 @@ export async function countPutFailures(cluster: LocalCluster, via: string, secon
     for (const address of cluster.addresses) connections.push(await INTERFACES[via]!(address));
     const startedMs = performance.now();
     const write = async (connection: Connection): Promise<void> => {
-      while (performance.now() < startedMs + seconds * 1_000) {
+      while (puts < minPuts || performance.now() < startedMs + seconds * 1_000) {
         await connection.put(key, String((puts += 1))).catch((error: unknown) => {
           errors[messageOf(error)] = (errors[messageOf(error)] ?? 0) + 1;
         });

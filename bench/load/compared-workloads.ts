@@ -16,6 +16,7 @@ interface ComparedWorkload {
 export interface Guarantees {
   readonly put: string;
   readonly putOnce: string;
+  readonly putBoth?: string;
   readonly get: string;
   readonly getLinearizable?: string;
   readonly page?: string;
@@ -28,6 +29,7 @@ const WORKLOADS = {
   'put-quorum': { title: 'Overwrite', concurrency: 256, singleCaller: true, needs: 'put' },
   'put-new': { title: 'Insert', concurrency: 256, singleCaller: true, needs: 'put' },
   'put-op-id': { title: 'Idempotent put', concurrency: 256, needs: 'putOnce' },
+  'commit-two': { title: 'Two-key commit', concurrency: 256, singleCaller: true, needs: 'putBoth' },
   'put-16k': { title: 'Put of 16 KiB', concurrency: 16, needs: 'put' },
   'get-quorum': { title: 'Linearizable get', concurrency: 256, singleCaller: true, needs: 'getLinearizable' },
   'get-one': { title: 'Get, may be stale', concurrency: 256, singleCaller: true, needs: 'get' },

@@ -1,4 +1,4 @@
-/** Soak test: overwrites the same keys at full speed and tracks throughput, memory and disk use. */
+/** Soak test: overwrites the same keys, or transfers between them, at full speed and tracks throughput, memory and disk use. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
@@ -12,11 +12,13 @@ import { cpuMicrosOf } from '../process-cpu.js';
 import { alignedTable } from '../text/aligned-table.js';
 import { errorCounts, milliseconds, thousands } from '../text/number-format.js';
 import { Progress } from '../text/progress.js';
+import { Transfers } from '../load/transfers.js';
+import type { Operations } from '../load/closed-loop.js';
 
 const CALLERS = 256;
 /** End times of the first reporting intervals, in seconds. These intervals are short, to show the JIT warm-up. */
-const FIRST_ENDS = [3, 6, 12, 30, 60, 120];
-const INTERVAL_SECONDS = 300;
+const FIRST_ENDS = [3, 6, 12, 30, 60];
+const INTERVAL_SECONDS = 120;
 const IDLE_SECONDS_MAX = 30;
 
 interface Interval extends Measurement {
@@ -27,20 +29,19 @@ interface Interval extends Measurement {
 }
 
 interface Endurance {
+  readonly workload: string;
   readonly stretches: readonly Interval[];
   /** CPU use of an idle node after the run, as a fraction of one core. */
   readonly idleShare: number;
 }
 
-type Options = Pick<BenchOptions, 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
+type Options = Pick<BenchOptions, 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy' | 'transfers'>;
 
 export async function measureEndurance(minutes: number, options: Options): Promise<Endurance> {
   await using bench = await BenchCluster.start(options);
-  const { seed } = options;
   const { nodes } = bench.cluster;
-  const { space, values } = await bench.load(DEFAULT_VALUE_BYTES, options.keys, seed);
-  const keys = new KeySequence(space, 'uniform', seed);
-  const operations = clientOperations(bench.client, workloadNamed('put-quorum'), { keys, values, seed });
+  const transfers = options.transfers === true ? new Transfers(bench.client, options.keys, options.seed) : undefined;
+  const operations = transfers ?? (await overwrites(bench, options));
   const ends = endsUntil(minutes * 60);
   const progress = new Progress(ends.length);
   const stretches: Interval[] = [];
@@ -59,7 +60,16 @@ export async function measureEndurance(minutes: number, options: Options): Promi
     progress.ended(`until ${untilSeconds} s`, measured);
   }
   progress.stop();
-  return { stretches, idleShare: await idleShareOf(nodes[0]!.pid, Math.min(IDLE_SECONDS_MAX, minutes * 30)) };
+  await transfers?.audit();
+  const workload = transfers === undefined ? 'QUORUM puts' : 'transfers';
+  return { workload, stretches, idleShare: await idleShareOf(nodes[0]!.pid, Math.min(IDLE_SECONDS_MAX, minutes * 30)) };
+}
+
+async function overwrites(bench: BenchCluster, options: Options): Promise<Operations> {
+  const { seed } = options;
+  const { space, values } = await bench.load(DEFAULT_VALUE_BYTES, options.keys, seed);
+  const keys = new KeySequence(space, 'uniform', seed);
+  return clientOperations(bench.client, workloadNamed('put-quorum'), { keys, values, seed });
 }
 
 function endsUntil(seconds: number): number[] {
@@ -74,11 +84,11 @@ async function idleShareOf(pid: number, seconds: number): Promise<number> {
   return ((cpuMicrosOf(pid) ?? NaN) - before) / (seconds * 1e6);
 }
 
-const COLUMNS = ['until s', 'puts/s', 'p99 ms', 'memory MiB', 'data folder MiB', 'errors'].map(
+const COLUMNS = ['until s', 'ops/s', 'p99 ms', 'memory MiB', 'data folder MiB', 'errors'].map(
   (title) => [title, true] as const,
 );
 
-export function enduranceLines({ stretches, idleShare }: Endurance): string[] {
+export function enduranceLines({ workload, stretches, idleShare }: Endurance): string[] {
   const cells = stretches.map(({ untilSeconds, opsPerSecond, latencyMs, memoryMiB, diskMiB, errors }) => [
     ...[untilSeconds, opsPerSecond].map(thousands),
     milliseconds(latencyMs.p99),
@@ -86,7 +96,7 @@ export function enduranceLines({ stretches, idleShare }: Endurance): string[] {
     errorCounts(errors).join(', '),
   ]);
   return [
-    `${CALLERS} QUORUM puts in flight. Memory and disk use are the maximum over all nodes.`,
+    `${CALLERS} ${workload} in flight. Memory and disk use are the maximum over all nodes.`,
     '',
     ...alignedTable(COLUMNS, cells),
     '',

@@ -59,6 +59,7 @@ const TARGETS = [
   target('put-new', 'etcd', 2),
   target('put-16k', 'etcd', 1.2),
   target('put-op-id', 'etcd', 1.3),
+  { ...target('commit-two', FULCRUM, 0.167), against: { side: FULCRUM, call: 'put-quorum' as const } },
   target('get-quorum', 'etcd', 3.9),
   target('get-one', 'Redis', 1),
   target('page', 'etcd', 1),
@@ -175,7 +176,8 @@ function perKey(row: ComparedRow, keys: number): ComparedRow {
 
 function isSelected({ side, against, call, concurrency }: ComparisonTarget, selection: PeerSelection): boolean {
   const hasStores = includes(selection.stores, side) && includes(selection.stores, against.side);
-  return hasStores && includes(selection.workloads, call) && includes(selection.concurrency, concurrency);
+  const hasWorkloads = includes(selection.workloads, call) && includes(selection.workloads, against.call);
+  return hasStores && hasWorkloads && includes(selection.concurrency, concurrency);
 }
 
 function includes<T>(chosen: readonly T[] | undefined, one: T): boolean {

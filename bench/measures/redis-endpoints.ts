@@ -27,6 +27,7 @@ type CommandName = (typeof COMMANDS)[number];
 interface RedisEndpointCosts {
   readonly rounds: number;
   readonly rows: readonly {
+    /** The endpoint. The field name is part of the `--json` output. */
     readonly door: EndpointName;
     readonly command: CommandName;
     readonly perSecond: number;
@@ -40,7 +41,7 @@ interface RedisEndpointCosts {
 type Options = Pick<BenchOptions, 'seconds' | 'rounds' | 'warmup'>;
 
 interface Target {
-  readonly door: EndpointName;
+  readonly name: EndpointName;
   readonly port: number;
   readonly processes: readonly MeasuredProcess[];
 }
@@ -66,12 +67,12 @@ export async function measureRedisEndpoints(options: Options): Promise<RedisEndp
   await using endpoint = await CommandProcess.start('redis', '--cluster', cluster.file, '--level', 'ONE');
   const nodes = cluster.nodes.map(({ id, pid }) => ({ name: id, pid }));
   const targets: Target[] = [
-    { door: 'Redis', port: servers.configs[0]!.port, processes: servers.processes.slice(0, 1) },
-    { door: 'node', port, processes: nodes },
+    { name: 'Redis', port: servers.configs[0]!.port, processes: servers.processes.slice(0, 1) },
+    { name: 'node', port, processes: nodes },
     {
-      door: 'fulcrum redis',
+      name: 'fulcrum redis',
       port: Number(new URL(endpoint.address).port),
-      processes: [...nodes, { name: 'door', pid: endpoint.pid }],
+      processes: [...nodes, { name: 'endpoint', pid: endpoint.pid }],
     },
   ];
   for (const target of targets) await untilOpen(target);
@@ -90,14 +91,14 @@ export async function clusterWithRedisPort(
   return new LocalCluster(await launchCluster({ nodes: 3, replicas: 3, policy: 'PC/EL' }, rewire));
 }
 
-async function untilOpen({ door, port }: Target): Promise<void> {
+async function untilOpen({ name, port }: Target): Promise<void> {
   const opens = (): Promise<boolean> =>
     promisify(execFile)('redis-cli', ['-p', String(port), 'PING']).then(
       ({ stdout }) => stdout.trim() === 'PONG',
       () => false,
     );
   if (!(await waitUntil(opens, READY_MS)))
-    throw new Error(`the benchmarked endpoint "${door}" did not answer PING in time`);
+    throw new Error(`the benchmarked endpoint "${name}" did not answer PING in time`);
 }
 
 /** Measures the Redis endpoints in alternation, so that background load affects them equally. */
@@ -119,7 +120,7 @@ async function measured(targets: readonly Target[], options: Options): Promise<R
     const counted = runs.slice(1);
     const beside = cases.find((one) => one.command === command)!.runs.slice(1);
     return {
-      door: target.door,
+      door: target.name,
       command,
       perSecond: median(counted.map(({ perSecond }) => perSecond)),
       share: median(counted.map(({ perSecond }, round) => perSecond / beside[round]!.perSecond)),

@@ -25,10 +25,10 @@ withPeers('every store runs every workload that it supports, without errors', as
   t.deepEqual(['Fulcrum', 'etcd', 'Redis', 'NATS'].map(unmeasured), [
     [],
     [],
-    ['get-quorum'],
-    ['get-quorum', 'page', 'full-scan', 'ycsb-e'],
+    ['commit-two', 'get-quorum'],
+    ['commit-two', 'get-quorum', 'page', 'full-scan', 'ycsb-e'],
   ]);
-  t.is(compared.slowerRows.length, COMPARED_NAMES.length - 1);
+  t.is(compared.slowerRows.length, COMPARED_NAMES.length - 2);
   for (const row of [...compared.rows, ...compared.slowerRows]) {
     t.true(row.opsPerSecond > 0 && row.p50Ms > 0);
     t.deepEqual(row.errors, {});

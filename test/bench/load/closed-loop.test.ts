@@ -6,16 +6,16 @@ import { FulcrumError } from '../../../src/core/errors.js';
 const WAIT_MS = 30_000;
 
 /** Fake operations that resolve asynchronously with `answer(index)` and record the peak concurrency. */
-function operations(answer: (index: number) => unknown): Operations & { started: number; most: number } {
+function operations(answer: (index: number) => unknown): Operations & { started: number; maxInFlight: number } {
   let inFlight = 0;
   const counted = {
     started: 0,
-    most: 0,
+    maxInFlight: 0,
     start: async (): Promise<unknown> => {
       const index = counted.started;
       counted.started += 1;
       inFlight += 1;
-      counted.most = Math.max(counted.most, inFlight);
+      counted.maxInFlight = Math.max(counted.maxInFlight, inFlight);
       await new Promise((resolve) => setImmediate(resolve));
       inFlight -= 1;
       return answer(index);
@@ -30,7 +30,7 @@ test('the loop keeps the requested number of operations in flight and drains the
   const loop = new ClosedLoop(counted, 5);
   t.true(await waitUntil(() => counted.started > 100, WAIT_MS));
   await loop.stop();
-  t.is(counted.most, 5);
+  t.is(counted.maxInFlight, 5);
   t.is(loop.takeTally().latency.count, counted.started);
 });
 

@@ -31,8 +31,8 @@ test('rank frequencies match the Zipf formula', (t) => {
   const items = 1000;
   const ranks = new Zipfian(items, new SeededRandom(7));
   const seen = frequencies(items, () => ranks.next());
-  const whole = zeta(items, ZIPFIAN_CONSTANT);
-  const expected = Array.from({ length: items }, (_, rank) => 1 / (rank + 1) ** ZIPFIAN_CONSTANT / whole);
+  const totalWeight = zeta(items, ZIPFIAN_CONSTANT);
+  const expected = Array.from({ length: items }, (_, rank) => 1 / (rank + 1) ** ZIPFIAN_CONSTANT / totalWeight);
   // The generator matches Zipf's law exactly for the first two ranks, and only approximately for the others.
   for (const rank of [0, 1]) t.true(Math.abs(seen[rank]! / expected[rank]! - 1) < 0.02, `rank ${rank}`);
   for (const head of [10, 100, 500]) {
