@@ -26,6 +26,11 @@ const SHOWN: Readonly<Record<string, readonly RegExp[]>> = {
     /near cache:/,
   ],
   'express-shop': [/20 of 20 users still had their basket/, /asked 20 times more: 1\d were refused/],
+  shop: [
+    /3 concurrent sign-ups .* created 1 customer/,
+    /n1 is cut off[^]*12 orders, each sent twice, for 7 books: 7 placed, 5 sold out[^]*healed/,
+    /page 3: order-\d+\n7 orders are listed, and 0 books are left/,
+  ],
   'nightly-job': [
     /lease signal is aborted: .* is lost/,
     /token \d+ is refused: \d+ has been here/,
