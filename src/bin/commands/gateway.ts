@@ -5,15 +5,20 @@ import { hostsIn } from '../../adapters/cluster-file/certificate-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
 import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
-import { GATEWAY_PORT_FIRST } from '../../core/defaults.js';
+import {
+  ATTEMPT_TIMEOUT_MS,
+  GATEWAY_PORT_FIRST,
+  OPERATION_LIFETIME_MS,
+  TOTAL_TIMEOUT_MS,
+} from '../../core/defaults.js';
 import { formatAddress } from '../../core/cluster-file/address.js';
 import { isLoopback } from '../../core/insecure-bind.js';
 import { parseOrigin } from '../../edge/gateway/cors.js';
 import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
 import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';
-import type { Client } from '../../index.js';
+import type { Client, ConnectOptions } from '../../index.js';
 import { connectForServer } from '../server-client.js';
-import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
+import { addClient, parseDuration, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
@@ -28,6 +33,8 @@ interface GatewayOptions extends ClientFlags, ZoneFlag {
   readonly insecure?: boolean;
   readonly allowHost?: readonly string[] | undefined;
   readonly allowOrigin?: readonly string[] | undefined;
+  /** Time limit for a request to the cluster, in milliseconds. */
+  readonly timeout: number;
   /** How long a cached value is served as fresh. This and the next two durations are in milliseconds. */
   readonly maxAge: number;
   readonly staleWhileRevalidate: number;
@@ -62,6 +69,11 @@ export function setup(command: Command): void {
       'origin whose web pages may read and write keys (CORS; repeatable)',
       collectOrigin,
     )
+    .addOption(
+      new Option('--timeout <duration>', 'time limit for a request to the cluster, including retries')
+        .argParser(parseTimeout)
+        .default(TOTAL_TIMEOUT_MS, `${TOTAL_TIMEOUT_MS / 1_000}s`),
+    )
     .addOption(age('--max-age', 'how long a cached value is served as fresh').default(1_000, '1s'))
     .addOption(
       age(
@@ -95,6 +107,19 @@ function age(name: string, what: string): Option {
   return new Option(`${name} <duration>`, what).argParser(parseDurationOrZero);
 }
 
+function parseTimeout(text: string): number {
+  const ms = parseDuration(text);
+  if (ms <= OPERATION_LIFETIME_MS) return ms;
+  throw new InvalidArgumentError(`The value must be at most ${OPERATION_LIFETIME_MS / 1_000}s.`);
+}
+
+/** The number of attempts is limited, so a longer timeout needs longer attempts. */
+function timeoutsFor(timeoutMs: number): Pick<ConnectOptions, 'timeoutMs' | 'attemptTimeoutMs'> {
+  // Slow links and rate limits extend a listing only if the client has no timeout of its own.
+  if (timeoutMs === TOTAL_TIMEOUT_MS) return {};
+  return { timeoutMs, attemptTimeoutMs: Math.ceil(ATTEMPT_TIMEOUT_MS * Math.max(1, timeoutMs / TOTAL_TIMEOUT_MS)) };
+}
+
 function collect(name: string, names: readonly string[] = []): readonly string[] {
   return [...names, name];
 }
@@ -107,16 +132,14 @@ function collectOrigin(text: string, origins: readonly string[] = []): readonly 
 
 async function gateway(options: GatewayOptions, output: Output): Promise<void> {
   const { maxAge, staleWhileRevalidate, staleIfError, cacheSize } = options;
-  const ages = {
-    freshMs: maxAge,
-    refreshMs: staleWhileRevalidate,
-    fallbackMs: staleIfError === 0 ? 0 : maxAge + staleIfError,
-  };
+  const fallbackMs = staleIfError === 0 ? 0 : maxAge + staleIfError;
+  const ages = { freshMs: maxAge, refreshMs: staleWhileRevalidate, fallbackMs };
   const located = await locateNodes(options);
   const settings = {
     level: options.level,
     zone: options.zone,
     name: 'gateway',
+    ...timeoutsFor(options.timeout),
     cursorSecret: process.env['FULCRUM_CURSOR_SECRET'] || undefined,
     nearCache: {
       maxAgeMs: ages.freshMs,
@@ -150,6 +173,7 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
         port,
         allowedHosts: [...(options.allowHost ?? []), ...(tls === undefined ? [] : hostsIn(tls.cert))],
         allowedOrigins: options.allowOrigin,
+        graceMs: options.timeout,
         clock: systemClock,
         log: createLogger({ fields: { gateway: address } }),
         metrics: createMetrics,

@@ -59,6 +59,8 @@ interface GatewayOptions extends FreshnessOptions {
   readonly allowedHosts?: readonly string[] | undefined;
   /** Origins whose pages may use the routes under /kv/, such as `https://app.example`. */
   readonly allowedOrigins?: readonly string[] | undefined;
+  /** Shutdown grace period, long enough for a call of `client` to finish. Default: the SDK's default timeout. */
+  readonly graceMs?: number | undefined;
   readonly clock: Clock;
   readonly log: Log;
   /** Creates the /metrics page from a collector function. */
@@ -73,8 +75,6 @@ export interface Gateway {
 
 /** Time limit for receiving a request. The SDK's timeout limits its processing. */
 const REQUEST_TIMEOUT_MS = 30_000;
-/** Shutdown grace period, long enough for an SDK call to finish. */
-const GRACE_MS = TOTAL_TIMEOUT_MS;
 const KEYS_AT = '/kv/';
 
 /** Starts the gateway. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
@@ -89,7 +89,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     port: server.port,
     close: () => {
       site.isEnding = true;
-      return server.close(GRACE_MS);
+      return server.close(options.graceMs ?? TOTAL_TIMEOUT_MS);
     },
   };
 }

@@ -10,7 +10,7 @@ import { Load } from './load.js';
 test('all nodes are replaced behind the gateway and the balancer, and no call fails', async (t) => {
   t.timeout(600_000);
   await using cluster = await startCluster();
-  const { url } = await startGatewayProcess(t, cluster);
+  const { url } = await startGatewayProcess(t, cluster, '--timeout', '30s');
   const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file]);
   t.teardown(() => void balancer.child.kill('SIGKILL'));
   await balancer.waitForOutput(/Ctrl-C stops the load balancer/);
