@@ -4,7 +4,7 @@ import { runAva } from './ava-run.mjs';
 import { compiles, isFormatted, lints } from './gates.mjs';
 import { prepareDependencies } from './prepare.mjs';
 import { root } from './root.mjs';
-import { covers, isHeavy, splitIntoSuites, testFiles } from './test-suites.mjs';
+import { covers, splitIntoRuns, splitIntoSuites, testFiles } from './test-suites.mjs';
 
 const AVA_OPTION_WITH_VALUE = /^(-[mcT]|--(match|concurrency|timeout|node-arguments))$/;
 
@@ -58,23 +58,33 @@ async function runTests() {
   // Extra CA certificates triple the startup time of every Node process, and quick tests connect only to loopback.
   if (selected.every((file) => quick.includes(file))) delete process.env.NODE_EXTRA_CA_CERTS;
   // --match needs a single run, because AVA fails a run in which no title matches.
-  const heavy = matchesTitles ? [] : selected.filter(isHeavy);
-  const runs = [
-    { files: selected.filter((file) => !heavy.includes(file)), options: [] },
-    { files: heavy, options: ['--serial', '--timeout=20m'] },
-  ];
+  const { ordinary, heavy, background } = matchesTitles
+    ? { ordinary: selected, heavy: [], background: [] }
+    : splitIntoRuns(selected);
+  const runs = ordinary.length === 0 ? [] : [await runFiles(ordinary, [])];
+  if (heavy.length > 0 && !runs.some(({ wasInterrupted }) => wasInterrupted)) {
+    const running = [runFiles(heavy, ['--serial', '--timeout=20m'])];
+    if (background.length > 0) running.push(runFiles(background, ['--timeout=40m'], { isBackground: true }));
+    runs.push(...(await Promise.all(running)));
+  }
   let failures = 0;
-  for (const { files, options } of runs) {
-    if (files.length === 0) continue;
-    const compiled = files.map((file) => `dist/${file.replace(/\.ts$/, '.js')}`);
-    const tests = await runAva([...compiled, ...options, ...avaOptions]);
+  for (const tests of runs) {
     results.passed += tests.passed;
     results.skipped += tests.skipped;
     failures += tests.failed;
     failedTitles.push(...tests.failedTitles);
-    if (tests.wasInterrupted) break;
   }
   return failures;
+}
+
+/**
+ * @param {readonly string[]} files
+ * @param {readonly string[]} options for AVA
+ * @param {Parameters<typeof runAva>[1]} [scheduling]
+ */
+function runFiles(files, options, scheduling) {
+  const compiled = files.map((file) => `dist/${file.replace(/\.ts$/, '.js')}`);
+  return runAva([...compiled, ...options, ...avaOptions], scheduling);
 }
 
 /** Returns the test files named on the command line, or the whole suite if none are named. */

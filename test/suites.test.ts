@@ -4,11 +4,11 @@ import test from 'ava';
 interface TestSuites {
   readonly testFiles: () => string[];
   readonly splitIntoSuites: (files: readonly string[]) => { quick: string[]; extended: string[] };
-  readonly isHeavy: (file: string) => boolean;
+  readonly splitIntoRuns: (files: readonly string[]) => Record<'ordinary' | 'heavy' | 'background', string[]>;
 }
 
 const script = new URL('../../scripts/test-suites.mjs', import.meta.url);
-const { testFiles, splitIntoSuites, isHeavy } = (await import(script.href)) as TestSuites;
+const { testFiles, splitIntoSuites, splitIntoRuns } = (await import(script.href)) as TestSuites;
 const files = testFiles();
 
 test('every test file is in exactly one suite', (t) => {
@@ -18,11 +18,22 @@ test('every test file is in exactly one suite', (t) => {
 });
 
 test('the quick suite contains no heavy test', (t) => {
-  t.deepEqual(splitIntoSuites(files).quick.filter(isHeavy), []);
+  t.deepEqual(splitIntoRuns(splitIntoSuites(files).quick).heavy, []);
+});
+
+test('every test file is in exactly one run', (t) => {
+  const { ordinary, heavy, background } = splitIntoRuns(files);
+  t.true(background.includes('test/sim/seeds.test.ts'));
+  t.deepEqual([...ordinary, ...heavy, ...background].sort(), files);
+});
+
+test('simulations run in the background only beside a heavy test', (t) => {
+  const ordinary = ['test/sim/seeds.test.ts'];
+  t.deepEqual(splitIntoRuns(ordinary), { ordinary, heavy: [], background: [] });
 });
 
 test('a suite entry that matches no test file is an error', (t) => {
-  for (const entry of ['test/bench', 'test/sim/scenarios.test.ts']) {
+  for (const entry of ['test/bench', 'test/integration/watch/watch.test.ts']) {
     const remaining = files.filter((file) => !file.startsWith(entry));
     t.throws(() => splitIntoSuites(remaining), { message: (text) => text.includes(entry) });
   }
