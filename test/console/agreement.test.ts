@@ -14,7 +14,7 @@ import { MINUTES_5, openPage, shoot, WAIT_MS, withBrowser } from './open-page.js
 const DISPLAY_LAG_MS = 1_500;
 /** Allows for the unknown offset between the two periods. Counting retries or forwarded writes exceeds it. */
 const COUNT_TOLERANCE = 0.2;
-/** A wider confidence interval would agree with almost any measurement. */
+/** A wider interval, of the page or of the application, would agree with almost any measurement. */
 const INTERVAL_WIDTH_MAX = 0.3;
 const AGREEING_READINGS = 3;
 
@@ -67,6 +67,20 @@ function readTop(top: RunningCli): Reading {
 const numberIn = (text: string, pattern: RegExp, fallback = NaN): number => Number(pattern.exec(text)?.[1] ?? fallback);
 const isClose = (shown: number, counted: number): boolean => Math.abs(shown - counted) <= COUNT_TOLERANCE * counted + 1;
 
+/** Each read that the application saw as stale is stale at the nodes too. A concurrent read may be either. */
+function staleCheck(cell: string, reads: readonly CompletedCall[], isPartitioned: boolean): Record<string, boolean> {
+  const shareOf = (wanted: string): number => reads.filter(({ outcome }) => outcome === wanted).length / reads.length;
+  const [stale, concurrent] = [shareOf('stale'), shareOf('concurrent')];
+  const low = numberIn(cell, /above ([\d.]+)/, numberIn(cell, /([\d.]+)–/, 0)) / 100;
+  const high = numberIn(cell, /(?:below |–)([\d.]+)/, 100) / 100;
+  const isInformative = isPartitioned
+    ? /^(unknown|above)/.test(cell)
+    : Math.max(high - low, concurrent) <= INTERVAL_WIDTH_MAX;
+  return {
+    [`${stale} stale and ${concurrent} concurrent`]: isInformative && low <= stale + concurrent && stale <= high,
+  };
+}
+
 /** Returns the figures of one row that the application's counts contradict. */
 function rowMismatches(row: Row, scope: string, all: readonly CompletedCall[], isPartitioned: boolean): string[] {
   const endMs = Date.now() - DISPLAY_LAG_MS;
@@ -80,17 +94,13 @@ function rowMismatches(row: Row, scope: string, all: readonly CompletedCall[], i
   const reads = last(numberIn(scope, /stale reads: (\d+) s/, seconds)).filter(
     ({ call, outcome }) => call === 'get' && outcome !== 'failed',
   );
-  const stale = reads.filter(({ outcome }) => outcome === 'stale').length / reads.length;
-  const low = numberIn(row.stale, /above ([\d.]+)/, numberIn(row.stale, /([\d.]+)–/, 0)) / 100;
-  const high = numberIn(row.stale, /(?:below |–)([\d.]+)/, 100) / 100;
-  const isInformative = isPartitioned ? /^(unknown|above)/.test(row.stale) : high - low <= INTERVAL_WIDTH_MAX;
   const checks = {
     [`${calls.length / seconds} calls/s`]: isClose(numberIn(row.rate, /([\d.]+) calls/), calls.length / seconds),
     [`${scans / seconds} scans/s`]: isClose(numberIn(row.rate, /([\d.]+) scan/, 0), scans / seconds),
     [`${failed} failed`]: isClose(numberIn(row.success, /(\d+) failed/, 0), failed),
     [`${calls.length - failed} of ${calls.length} succeeded`]:
       Math.abs(parseFloat(row.success) / 100 - (1 - failed / calls.length)) <= 0.03,
-    [`${stale} stale`]: reads.length === 0 || (isInformative && low <= stale && stale <= high),
+    ...(reads.length === 0 ? {} : staleCheck(row.stale, reads, isPartitioned)),
   };
   return Object.keys(checks).filter((name) => checks[name] === false);
 }
@@ -161,9 +171,9 @@ withBrowser('the figures and the key list agree with the application in a health
 
 withBrowser('the stale share agrees with an application that mostly reads far from its writer', async (t) => {
   t.teardown(() => cluster.heal());
-  for (const node of ['n1', 'n2']) await cluster.latency(node, 'n3', 120);
+  for (const node of ['n1', 'n2']) await cluster.latency(node, 'n3', 200);
   const application = run(t, 'zones', [
-    { node: 'n1', level: 'ONE', call: 'put', perSecond: 7 },
+    { node: 'n1', level: 'ONE', call: 'put', perSecond: 4 },
     { node: 'n1', level: 'ONE', call: 'get', perSecond: 10 },
     { node: 'n3', level: 'ONE', call: 'get', perSecond: 90 },
   ]);

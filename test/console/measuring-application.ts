@@ -14,11 +14,16 @@ interface Workload {
 
 export interface CompletedCall extends Workload {
   readonly atMs: number;
-  readonly outcome: 'ok' | 'stale' | 'failed';
+  /**
+   * A `concurrent` read missed a write that was in flight during the read. The application cannot tell whether the
+   * writer's node had acknowledged that write when the reader's node began the read.
+   */
+  readonly outcome: 'ok' | 'stale' | 'concurrent' | 'failed';
 }
 
 export class MeasuringApplication {
   readonly calls: CompletedCall[] = [];
+  readonly #sent = { ONE: 0, QUORUM: 0, ALL: 0 };
   readonly #acknowledged = { ONE: 0, QUORUM: 0, ALL: 0 };
   readonly #random = seeded(1);
   readonly #workers: Promise<void>[];
@@ -59,17 +64,20 @@ export class MeasuringApplication {
     this.calls.push({ ...workload, outcome, atMs: Date.now() });
   }
 
-  async #call(db: Client, { call, level }: Workload): Promise<'ok' | 'stale'> {
+  async #call(db: Client, { call, level }: Workload): Promise<CompletedCall['outcome']> {
     const key = `${this.prefix}/${level}`;
     if (call === 'get') {
       const expected = this.#acknowledged[level];
-      return Number((await db.get(key, { level })).value ?? 0) < expected ? 'stale' : 'ok';
+      const value = Number((await db.get(key, { level })).value ?? 0);
+      if (value < expected) return 'stale';
+      return value < this.#sent[level] ? 'concurrent' : 'ok';
     }
     const sequence = (this.#sequence += 1);
     if (call === 'scan') await db.page({ level });
     // Most of these keys have another first replica, so the node forwards their writes.
     else if (call === 'increment') await db.increment(`${key}/${sequence % 8}`, 1, { level });
     else {
+      this.#sent[level] = sequence;
       await db.put(key, sequence, { level });
       this.#acknowledged[level] = sequence;
     }
