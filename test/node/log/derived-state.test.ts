@@ -16,16 +16,9 @@ import { clockOf, MachineClock } from '../../sim/cluster/sim-clock.js';
 import { SimDisk } from '../../sim/cluster/sim-disk.js';
 import { TimingScheduler } from '../../sim/cluster/timing-scheduler.js';
 import { Prng } from '../../sim/plan/prng.js';
+import { NULL_OBSERVER } from '../../sim/checkers/observer.js';
 
 const nothing = (): void => undefined;
-const OBSERVER = {
-  synced: nothing,
-  forgot: nothing,
-  requested: nothing,
-  replied: nothing,
-  answered: nothing,
-  policyStateChanged: nothing,
-};
 const log = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 const RING = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 });
 const self = { node: 'n1', incarnation: ballotAt(1).incarnation };
@@ -47,7 +40,14 @@ class Machine {
 
   constructor(seed = 1, segmentBytes = 1e8) {
     this.random = new Prng(seed, 'disk');
-    this.disk = new SimDisk('n1', this.#scheduler, this.random, { writeMs: 1, readMs: 0.1 }, segmentBytes, OBSERVER);
+    this.disk = new SimDisk(
+      'n1',
+      this.#scheduler,
+      this.random,
+      { writeMs: 1, readMs: 0.1 },
+      segmentBytes,
+      NULL_OBSERVER,
+    );
     this.restart();
   }
 

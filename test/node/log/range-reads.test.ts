@@ -9,9 +9,9 @@ import { clockOf, MachineClock } from '../../sim/cluster/sim-clock.js';
 import { SimDisk } from '../../sim/cluster/sim-disk.js';
 import { TimingScheduler } from '../../sim/cluster/timing-scheduler.js';
 import { Prng } from '../../sim/plan/prng.js';
+import { NULL_OBSERVER } from '../../sim/checkers/observer.js';
 
 const nothing = (): void => undefined;
-const OBSERVER = { synced: nothing, forgot: nothing, requested: nothing, replied: nothing, answered: nothing };
 const LOG = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 
 /** Returns keys in UTF-8 order, in which U+FFFF precedes the emoji, unlike in JavaScript's order. */
@@ -65,8 +65,7 @@ class Machine {
 
   constructor(seed: number, segmentBytes: number) {
     const speed = { writeMs: 1, readMs: seed % 2 === 0 ? 0.1 : 20, storeMs: 5 };
-    const observer = { ...OBSERVER, policyStateChanged: nothing };
-    this.#disk = new SimDisk('n1', this.#scheduler, new Prng(seed, 'disk'), speed, segmentBytes, observer);
+    this.#disk = new SimDisk('n1', this.#scheduler, new Prng(seed, 'disk'), speed, segmentBytes, NULL_OBSERVER);
     this.#open();
   }
 

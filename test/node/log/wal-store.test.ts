@@ -5,18 +5,10 @@ import { Prng } from '../../sim/plan/prng.js';
 import { clockOf, MachineClock } from '../../sim/cluster/sim-clock.js';
 import { SimDisk } from '../../sim/cluster/sim-disk.js';
 import { TimingScheduler } from '../../sim/cluster/timing-scheduler.js';
-import type { Observer } from '../../sim/checkers/observer.js';
 import type { LoggedStore, RecordPage, Store } from '../../../src/ports/store.js';
+import { NULL_OBSERVER } from '../../sim/checkers/observer.js';
 
 const nothing = (): void => undefined;
-const OBSERVER: Observer = {
-  synced: nothing,
-  forgot: nothing,
-  requested: nothing,
-  replied: nothing,
-  answered: nothing,
-  policyStateChanged: nothing,
-};
 const LOG = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 const SPEED = { writeMs: 1, readMs: 0.1 };
 const KEYS = ['a', 'b', 'c', 'd'];
@@ -31,7 +23,14 @@ class Machine {
 
   constructor(seed: number) {
     this.#random = new Prng(seed, 'writes');
-    this.disk = new SimDisk('n1', this.#scheduler, new Prng(seed, 'disk'), SPEED, seed % 2 === 0 ? 1 : 1_000, OBSERVER);
+    this.disk = new SimDisk(
+      'n1',
+      this.#scheduler,
+      new Prng(seed, 'disk'),
+      SPEED,
+      seed % 2 === 0 ? 1 : 1_000,
+      NULL_OBSERVER,
+    );
   }
 
   /** Writes continuously and crashes after the given number of steps. */
@@ -82,7 +81,7 @@ const READ_MS = 60_000;
 
 test('a scan returns the latest records even if a checkpoint flushes them during the scan', (t) => {
   const scheduler = new TimingScheduler();
-  const disk = new SimDisk('n1', scheduler, new Prng(1, 'disk'), { writeMs: 1, readMs: READ_MS }, 1e6, OBSERVER);
+  const disk = new SimDisk('n1', scheduler, new Prng(1, 'disk'), { writeMs: 1, readMs: READ_MS }, 1e6, NULL_OBSERVER);
   const host = { dead: false, paused: false, keep: nothing };
   const clock = clockOf(new MachineClock(scheduler, 0), host);
   const runUntil = <T>(begin: (done: (result: T) => void) => void): T => {

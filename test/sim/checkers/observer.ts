@@ -30,3 +30,15 @@ export interface Observer {
   /** Called when a node switches consistency policy, and when the replica synchronization for that switch completes. */
   policyStateChanged(node: string, policyState: PolicyState): void;
 }
+
+const ignore = (): void => undefined;
+
+/** For simulations that make their own assertions. */
+export const NULL_OBSERVER: Observer = {
+  synced: ignore,
+  forgot: ignore,
+  requested: ignore,
+  replied: ignore,
+  answered: ignore,
+  policyStateChanged: ignore,
+};

@@ -8,20 +8,12 @@ import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/
 import { addressesOf } from '../../node/test-cluster.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
+import { NULL_OBSERVER } from '../checkers/observer.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 const ENABLE = { kind: 'enable-transactions' } as const;
 const DISABLED = /not enabled.*fulcrum transactions --enable/;
 const WAIT_MS = 30_000;
-const ignore = (): void => undefined;
-const OBSERVER = {
-  synced: ignore,
-  forgot: ignore,
-  requested: ignore,
-  replied: ignore,
-  answered: ignore,
-  policyStateChanged: ignore,
-};
 
 /** Three members and the spare machine n4. */
 class Cluster extends SimCluster {
@@ -40,7 +32,7 @@ class Cluster extends SimCluster {
         codecs: true,
         forwardsWrites: true,
       },
-      OBSERVER,
+      NULL_OBSERVER,
     );
     this.restart(MEMBERS);
   }

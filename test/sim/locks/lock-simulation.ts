@@ -15,10 +15,10 @@ import { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { Prng } from '../plan/prng.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
+import { NULL_OBSERVER } from '../checkers/observer.js';
 
 export const NODES = ['n1', 'n2', 'n3'];
 const HOUR_MS = 3_600_000;
-const ignore = (): void => undefined;
 
 /** A client's process, with the faults that a test can set. */
 export class ClientHost implements Host {
@@ -42,14 +42,7 @@ export class LockSimulation {
     const disk = { ...base.disk, segmentBytes: 1 << 20 };
     this.cluster = new SimCluster(
       { ...base, seed, disk, graceMs: HOUR_MS, clockOffsetMs: { n1: 200, n3: -200 } },
-      {
-        synced: ignore,
-        forgot: ignore,
-        requested: ignore,
-        replied: ignore,
-        answered: ignore,
-        policyStateChanged: ignore,
-      },
+      NULL_OBSERVER,
     );
     this.random = new Prng(seed, 'locks');
     for (const node of this.cluster.machines) node.start();

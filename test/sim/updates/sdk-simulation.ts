@@ -14,6 +14,7 @@ import { EPOCH } from '../cluster/sim-clock.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import { Prng } from '../plan/prng.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
+import { NULL_OBSERVER } from '../checkers/observer.js';
 
 /** Returns how many milliseconds a message between a client and a node takes, or Infinity to lose it. */
 type Link = (request: Request, direction: 'request' | 'reply', node: string) => number;
@@ -59,17 +60,9 @@ export class SdkSimulation {
     private readonly policy: Policy = 'PC/EC',
   ) {
     const plan = planOfScenario(policy, ['n1', 'n2', 'n3'], 3);
-    const observer = {
-      synced: ignore,
-      forgot: ignore,
-      requested: ignore,
-      replied: ignore,
-      answered: ignore,
-      policyStateChanged: ignore,
-    };
     this.cluster = new SimCluster(
       { ...plan, seed, forwardsWrites: true, disk: { ...plan.disk, segmentBytes: 1 << 20 } },
-      observer,
+      NULL_OBSERVER,
     );
     this.random = new Prng(seed, 'updates');
     this.#clock = new ClientClock(this.cluster.scheduler);

@@ -12,19 +12,12 @@ import { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { Prng } from '../plan/prng.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
+import { NULL_OBSERVER } from '../checkers/observer.js';
 
 export const NODES = ['n1', 'n2', 'n3'];
 const STEP_MS = 20;
 const WAIT_MS = 60_000;
 const ignore = (): void => undefined;
-const OBSERVER = {
-  synced: ignore,
-  forgot: ignore,
-  requested: ignore,
-  replied: ignore,
-  answered: ignore,
-  policyStateChanged: ignore,
-};
 
 interface Link {
   readonly node: SimNode;
@@ -45,7 +38,7 @@ export class WatchedCluster {
 
   constructor(seed: number) {
     this.random = new Prng(seed, 'watch');
-    this.sim = new SimCluster({ ...planOfScenario('PC/EC', NODES, 3), seed, graceMs: 4 * 3_600_000 }, OBSERVER);
+    this.sim = new SimCluster({ ...planOfScenario('PC/EC', NODES, 3), seed, graceMs: 4 * 3_600_000 }, NULL_OBSERVER);
     this.heal();
     this.sim.run(WAIT_MS, () => this.sim.allReachEachOther());
   }
