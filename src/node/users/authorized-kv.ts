@@ -1,12 +1,13 @@
 /** Enforces user permissions. Only the node that receives a request checks it; peers trust forwarded requests. */
-import { pageOfPart, prefixFor, readableParts, type Grants, type Right } from '../../core/permissions.js';
+import { pageOfPart, prefixFor, readableParts, type Grants } from '../../core/permissions.js';
 import { NO_KEYS } from '../../core/scan/key-range.js';
 import {
-  isIncrement,
   isRangeRequest,
+  isTransaction,
   NO_PAGE,
   type GetRequest,
   type ListRequest,
+  type MutateRequest,
   type Reply,
   type Request,
   type ScanRequest,
@@ -14,9 +15,7 @@ import {
 } from '../../core/request.js';
 import type { Access, Identity } from '../../ports/access.js';
 import type { Caller, Kv } from '../../ports/kv.js';
-import type { Transaction } from '../../core/register/transaction.js';
-
-type KeyRight = Exclude<Right, 'admin'>;
+import { findInKeyUses, needsAnyWriteRight, REQUIRED_RIGHTS, type KeyRight } from '../../core/required-rights.js';
 
 /** The grants and key prefix that authorized the last request. */
 interface Passed {
@@ -41,42 +40,28 @@ export class AuthorizedKv implements Kv {
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const { who = ANONYMOUS } = caller ?? {};
     const { grants } = who;
-    // A reservation delays other clients' updates, so only a writer may take one.
-    const right = request.kind === 'mutate' || request.reservation !== undefined ? 'write' : 'read';
-    if (isRangeRequest(request)) {
-      if (grants === undefined) this.#refuse(who, right, '', done);
-      else this.#list(request, grants, done, caller);
-    } else if (request.kind === 'mutate' && request.operation.mutation.kind === 'transaction') {
-      const missing = this.#missingRight(grants, request.operation.mutation, request.name !== null);
-      if (missing === undefined) this.kv.execute(request, done, caller);
-      else this.#refuse(who, ...missing, done);
-    } else if (grants !== undefined && isIncrement(request) && !this.#may(grants, 'read', request.key)) {
-      // An increment returns the value, so it needs both rights.
-      this.#refuse(who, 'read', request.key, done);
-    } else if (grants !== undefined && this.#may(grants, right, request.key)) this.kv.execute(request, done, caller);
-    else this.#refuse(who, right, request.key, done);
+    if (grants === undefined) return this.#refuse(who, 'read', '', done);
+    if (isRangeRequest(request)) return this.#list(request, grants, done, caller);
+    const missing = this.#missingRight(grants, request);
+    if (missing !== undefined) return this.#refuse(who, ...missing, done);
+    const isWriteOnly = request.kind === 'mutate' && !isTransaction(request) && !this.#may(grants, 'read', request.key);
+    this.kv.execute(request, isWriteOnly ? (reply) => done(withoutCounter(reply)) : done, caller);
   }
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
     const grants = caller?.who?.grants;
-    const mayRead = grants !== undefined && this.#may(grants, 'read', request.key);
-    return mayRead ? this.kv.tryLocalRead?.(request, caller) : undefined;
+    const isAllowed = grants !== undefined && this.#missingRight(grants, request) === undefined;
+    return isAllowed ? this.kv.tryLocalRead?.(request, caller) : undefined;
   }
 
-  /** Returns the first right that the transaction needs and the user lacks. The request's own key is only its slot. */
-  #missingRight(
-    grants: Grants | undefined,
-    { action, items }: Transaction,
-    hasOpId: boolean,
-  ): [KeyRight, string] | undefined {
-    if (grants === undefined) return ['read', ''];
-    for (const { key, write } of items) {
-      const right = write === null ? 'read' : 'write';
-      if (!this.#may(grants, right, key)) return [right, key];
-    }
-    // Both record an outcome, which can keep another user's write from being applied.
-    const needsWriter = hasOpId || action === 'resolve';
-    return needsWriter && grants.write.length + grants.admin.length === 0 ? ['write', items[0]?.key ?? ''] : undefined;
+  /** Returns the first right that the request needs and the user lacks, and its key. */
+  #missingRight(grants: Grants, request: GetRequest | MutateRequest): [KeyRight, string] | undefined {
+    const missing = findInKeyUses(request, (use, key): [KeyRight, string] | undefined => {
+      for (const right of REQUIRED_RIGHTS[use]) if (!this.#may(grants, right, key)) return [right, key];
+      return undefined;
+    });
+    if (missing !== undefined || grants.write.length + grants.admin.length > 0) return missing;
+    return needsAnyWriteRight(request) ? ['write', findInKeyUses(request, (_, key) => key) ?? ''] : undefined;
   }
 
   #may(grants: Grants, right: KeyRight, key: string): boolean {
@@ -103,4 +88,9 @@ export class AuthorizedKv implements Kv {
     };
     this.kv.execute({ ...request, ...part }, answered, caller);
   }
+}
+
+/** A write or a look-up that has the operation ID or idempotency key of an increment replays that increment's result. */
+function withoutCounter(reply: Reply): Reply {
+  return 'counter' in reply ? { ...reply, counter: undefined } : reply;
 }
