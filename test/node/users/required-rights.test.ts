@@ -6,7 +6,7 @@ import { TRANSACTION_ACTIONS, transactionOf } from '../../../src/core/register/t
 import { versionOf } from '../../../src/core/register/version.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
-import { FakeKv } from '../../adapters/transport-harness.js';
+import { FakeKv, get } from '../../adapters/transport-harness.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { createRegistry } from './user-registry-fixture.js';
 
@@ -57,16 +57,20 @@ function write(mutation: Mutation, name: string | null = null): Request {
 }
 
 test('a read needs read permission with any flags, and write permission too if it has a reservation', (t) => {
-  for (const reservation of [undefined, ...RESERVATIONS])
-    for (const level of [null, 'ONE', 'QUORUM', 'ALL'] as const)
-      for (const allowStale of [false, true])
-        for (const known of [undefined, VERSION])
-          for (const after of [undefined, { accepted: ID, version: VERSION }])
-            for (const isRetry of [undefined, true] as const) {
-              const fields = { reservation, level, allowStale, known, after, isRetry };
-              const request: Request = { kind: 'get', key: KEY, timeoutMs: 5, ...fields };
-              t.deepEqual(allowed(request), reservation === undefined ? READERS : BOTH, JSON.stringify(fields));
-            }
+  const options = {
+    reservation: [undefined, ...RESERVATIONS],
+    level: [null, 'ONE', 'QUORUM', 'ALL'],
+    allowStale: [false, true],
+    known: [undefined, VERSION],
+    after: [undefined, { accepted: ID, version: VERSION }],
+    isRetry: [undefined, true],
+  };
+  const requests = Object.entries<unknown[]>(options).reduce(
+    (some, [field, values]) => some.flatMap((request) => values.map((value) => ({ ...request, [field]: value }))),
+    [get(KEY)],
+  );
+  for (const request of requests)
+    t.deepEqual(allowed(request), request.reservation === undefined ? READERS : BOTH, JSON.stringify(request));
 });
 
 test('a write needs write permission with any flags, and an increment needs read permission too', (t) => {
