@@ -11,6 +11,12 @@ import type { Tls } from '../ports/tls.js';
 import { close, listen } from './http-server.js';
 import { certificateOf, routeByFirstByte, startCertificateReload } from './tls-detection.js';
 
+/**
+ * A load balancer must close an idle connection before the server does. Otherwise it can send a request on a closing
+ * connection and answer 502. This exceeds idle timeouts of up to 10 minutes.
+ */
+const KEEP_ALIVE_MS = 620_000;
+
 export interface HttpPort {
   readonly port: number;
   /** Stops accepting connections, and closes the remaining ones after `graceMs`. */
@@ -20,9 +26,10 @@ export interface HttpPort {
 /** Starts listening. Rejects with the socket error, such as EADDRINUSE. */
 export async function openHttpPort(
   where: { readonly host: string; readonly port: number; readonly tls?: Tls | undefined },
-  options: ServerOptions,
+  given: ServerOptions,
   answer: RequestListener,
 ): Promise<HttpPort> {
+  const options = { keepAliveTimeout: KEEP_ALIVE_MS, ...given };
   const plain = createServer(options, answer);
   if (where.tls === undefined) {
     const port = await listen(plain, where.port, where.host);

@@ -42,6 +42,31 @@ test('closing cuts off streams, silent connections and unfinished handshakes aft
   t.deepEqual(await Promise.all(stalled), ['', '']);
 });
 
+test('an idle connection outlasts a load balancer’s timeout, but does not delay shutdown', async (t) => {
+  for (const [certificates, dial] of [
+    [undefined, connect],
+    [tls, connect],
+    [tls, connectSecurely],
+  ] as [typeof tls | undefined, (options: { port: number; host: string; ca: string }) => Socket][]) {
+    const options = { requestTimeout: 2_000, connectionsCheckingInterval: 50 };
+    let accepted: Socket | undefined;
+    const server = await openHttpPort({ host, port: 0, tls: certificates }, options, (request, response) => {
+      accepted = request.socket;
+      response.end();
+    });
+    t.teardown(() => server.close());
+    const socket = dial({ port: server.port, host, ca });
+    const received = untilClosed(socket, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+    await once(socket, 'data');
+    // The request timeout ends this later connection, and must spare the idle one.
+    await untilClosed(connect(server.port, host), 'GET / HTTP/1.1\r\n');
+    t.false(accepted!.destroyed);
+    t.true(accepted!.timeout! > 600_000);
+    await server.close(3_600_000);
+    t.regex(await received, /keep-alive: timeout=620/i);
+  }
+});
+
 test('unfinished requests and handshakes time out', async (t) => {
   const { port } = await open(t, { requestTimeout: 2_000, connectionsCheckingInterval: 50 });
   const handshake = untilClosed(connect(port, host), HANDSHAKE);
