@@ -206,7 +206,11 @@ class GatewayHandler {
       return problem(401, `${why} Nothing was done.`, { code: 'UNAUTHENTICATED', definite: true }, AUTH_CHALLENGE);
     }
     if (token === undefined) return this.#keys(exchange, client, this.#cache);
-    const answer = await users!.use(token, (own) => this.#keys(exchange, own, own.nearCache!));
+    const answer = await users!.use(token, async (own, keepOpen) => {
+      const response = await this.#keys(exchange, own, own.nearCache!);
+      if (response.pieces !== undefined) keepOpen(exchange.signal);
+      return response;
+    });
     // Prevent intermediate caches from serving this response to other users.
     return { ...answer, headers: { ...answer.headers, vary: 'authorization' } };
   }

@@ -9,9 +9,14 @@ const USERS_MAX = 64;
 const ANONYMOUS_TOKEN = ':';
 
 interface PooledClient {
+  readonly token: string;
   readonly client: Promise<Client>;
   calls: number;
+  streams: number;
 }
+
+/** Keeps a client open for a stream until `signal` aborts, even if the client is evicted. */
+type KeepOpen = (signal: AbortSignal) => void;
 
 /**
  * Connects the client for anonymous requests. It uses an invalid token, so that it cannot inherit the server's own
@@ -27,16 +32,19 @@ export async function connectAnonymously(connect: (token: string) => Promise<Cli
 }
 
 export class UserClients {
-  /** Clients by token, least recently used first. */
-  readonly #pool = new Map<string, PooledClient>();
+  /** The open clients by token: those in `#pool`, and evicted ones that still serve a stream. */
+  readonly #open = new Map<string, PooledClient>();
+  /** The clients that count towards the limit, least recently used first. */
+  readonly #pool = new Set<PooledClient>();
 
   constructor(private readonly connect: (token: string) => Promise<Client>) {}
 
-  async use<T>(token: string, run: (client: Client) => Promise<T>): Promise<T> {
+  /** Runs `run` with the token's client, which is not evicted meanwhile. */
+  async use<T>(token: string, run: (client: Client, keepOpen: KeepOpen) => Promise<T>): Promise<T> {
     const kept = this.#of(token);
     kept.calls += 1;
     try {
-      return await run(await kept.client);
+      return await run(await kept.client, (signal) => this.#keepOpen(kept, signal));
     } finally {
       kept.calls -= 1;
     }
@@ -44,33 +52,54 @@ export class UserClients {
 
   async close(): Promise<void> {
     // Clients that could not connect have nothing to close.
-    const closing = [...this.#pool.values()].map(async ({ client }) => (await client).close());
+    const closing = [...this.#open.values()].map(async ({ client }) => (await client).close());
     await Promise.allSettled(closing);
   }
 
   #of(token: string): PooledClient {
-    const kept = this.#pool.get(token) ?? this.#add(token);
-    this.#pool.delete(token);
-    this.#pool.set(token, kept);
+    const known = this.#open.get(token);
+    if (known !== undefined) this.#pool.delete(known);
+    if (this.#pool.size >= USERS_MAX) this.#evictIdle();
+    const kept = known ?? this.#add(token);
+    this.#pool.add(kept);
     return kept;
   }
 
   #add(token: string): PooledClient {
-    if (this.#pool.size >= USERS_MAX) this.#evictIdle();
-    const client = this.connect(token);
-    const kept = { client, calls: 0 };
+    const kept = { token, client: this.connect(token), calls: 0, streams: 0 };
+    this.#open.set(token, kept);
     // Do not cache failed connections, such as those with a wrong token.
-    client.catch(() => this.#pool.delete(token));
+    kept.client.catch(() => {
+      this.#open.delete(token);
+      this.#pool.delete(kept);
+    });
     return kept;
   }
 
+  #keepOpen(kept: PooledClient, signal: AbortSignal): void {
+    if (signal.aborted) return;
+    kept.streams += 1;
+    signal.addEventListener('abort', () => {
+      kept.streams -= 1;
+      this.#closeIfUnused(kept);
+    });
+  }
+
   #evictIdle(): void {
-    const idle = [...this.#pool].find(([, { calls }]) => calls === 0);
+    const idle = [...this.#pool].find(({ calls }) => calls === 0);
     if (idle === undefined) {
       const message = `The limit of ${USERS_MAX} concurrent users has been reached. Nothing was done; try again in a moment.`;
       throw new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs: 1_000 });
     }
-    this.#pool.delete(idle[0]);
-    void idle[1].client.then((client) => client.close());
+    this.#pool.delete(idle);
+    // A client that stays open for a stream gives up its cache, so that the limit still bounds the cached data.
+    if (idle.streams > 0) void idle.client.then((client) => client.nearCache?.invalidate());
+    this.#closeIfUnused(idle);
+  }
+
+  #closeIfUnused(kept: PooledClient): void {
+    if (kept.streams > 0 || this.#pool.has(kept)) return;
+    this.#open.delete(kept.token);
+    void kept.client.then((client) => client.close());
   }
 }

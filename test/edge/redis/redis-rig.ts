@@ -51,8 +51,8 @@ export async function startTestEndpoint(
   const store = new MemoryStore(clock);
   const warnings: string[] = [];
   const users = {
-    use: async <T>(token: string, run: (client: Client) => Promise<T>): Promise<T> => {
-      if (token === 'ada:lovelace') return run(store as unknown as Client);
+    use: async <T>(token: string, run: (client: Client, keepOpen: () => void) => Promise<T>): Promise<T> => {
+      if (token === 'ada:lovelace') return run(store as unknown as Client, silent);
       const message = 'unknown token';
       throw new FulcrumError({ code: 'UNAUTHENTICATED', message, definite: true, retryable: false });
     },

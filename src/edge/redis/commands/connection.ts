@@ -105,7 +105,10 @@ async function auth(call: CommandCall): Promise<RespReply> {
 }
 
 async function enter({ session, endpoint }: CommandCall, token: string): Promise<void> {
-  session.enter(await endpoint.authenticate(token));
+  const entry = await endpoint.authenticate(token);
+  // A connection that closed meanwhile would never release the client, which counts towards the limit on users.
+  if (endpoint.sessions.has(session.id)) session.enter(entry);
+  else entry.leave();
 }
 
 /** Builds the `name:secret` token. Without a user name, the password is the complete token. */
