@@ -15,7 +15,8 @@ interface Comparison {
   readonly different: readonly string[];
 }
 
-type Finding = 'same' | 'missing' | 'extra' | 'different';
+/** `absent` is a listed key without a value in either store, such as one that a failing commit has locked. */
+type Finding = 'same' | 'absent' | 'missing' | 'extra' | 'different';
 
 /** Compares all keys, then rechecks the mismatches, because a change may have been in flight. */
 export async function compareStores(
@@ -27,10 +28,10 @@ export async function compareStores(
   let compared = 0;
   for await (const keys of inGroups(keysOfBoth(from, to))) {
     const findings = await findingsOf(from, to, keys);
-    doubtful.push(...keys.filter((_, index) => findings[index] !== 'same'));
-    onProgress((compared += keys.length));
+    doubtful.push(...keys.filter((_, index) => findings[index] !== 'same' && findings[index] !== 'absent'));
+    onProgress((compared += findings.filter((finding) => finding !== 'absent').length));
   }
-  const found: Record<Finding, string[]> = { same: [], missing: [], extra: [], different: [] };
+  const found: Record<Finding, string[]> = { same: [], absent: [], missing: [], extra: [], different: [] };
   for await (const keys of inGroups(doubtful)) {
     const findings = await findingsOf(from, to, keys);
     for (const [index, key] of keys.entries()) found[findings[index]!].push(key);
@@ -46,6 +47,7 @@ async function findingsOf(from: Client, to: Client, keys: readonly string[]): Pr
 
 function findingOf(here: GetResult, there: GetResult): Finding {
   if (here.found !== there.found) return here.found ? 'missing' : 'extra';
+  if (!here.found) return 'absent';
   const [expiry, copied] = [here.expiresAtMs ?? Infinity, there.expiresAtMs ?? Infinity];
   const isAsLong = expiry === copied || Math.abs(expiry - copied) <= EXPIRY_TOLERANCE_MS;
   return isAsLong && isDeepStrictEqual(here.value, there.value) ? 'same' : 'different';

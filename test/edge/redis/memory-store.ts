@@ -1,8 +1,11 @@
 /** An in-memory fake of the SDK client that can lose requests and responses. */
+import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import type { GetResult, MutateResult } from '../../../src/client/results.js';
 import type { KeyListener } from '../../../src/client/watch/key-listener.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { Receipt } from '../../../src/core/receipt.js';
+import { counterError } from '../../../src/core/refusals.js';
+import { addTo, incrementProblem, makeIncrement } from '../../../src/core/register/counter.js';
 import type { KeyStore } from '../../../src/edge/redis/store/key-queues.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import { RECEIPT } from '../../core/receipts.js';
@@ -19,6 +22,8 @@ interface Kept {
  */
 export type WriteFault = 'lost' | 'dropped' | undefined;
 
+const codec = new MsgpackValueCodec();
+
 export class MemoryStore implements KeyStore {
   readonly nearCache = undefined;
   readonly onEvent = () => (): void => undefined;
@@ -31,6 +36,14 @@ export class MemoryStore implements KeyStore {
   readonly conditionalFaults: WriteFault[] = [];
   /** Faults for the next unconditional writes. */
   readonly putFaults: WriteFault[] = [];
+  /** Faults for the next increments. */
+  readonly incrementFaults: WriteFault[] = [];
+  /** Runs before each increment. */
+  beforeIncrement: (key: string) => void = () => undefined;
+  /** Keys that `listKeys` yields although they have no value. */
+  readonly lockedKeys = new Set<string>();
+  /** Keys that `pageKeys` misses, as if only one replica had them. */
+  readonly minorityKeys = new Set<string>();
   /** Runs before each conditional write. */
   interfere: (key: string) => void = () => undefined;
   readonly #kept = new Map<string, Kept>();
@@ -127,6 +140,25 @@ export class MemoryStore implements KeyStore {
     });
   };
 
+  increment: KeyStore['increment'] = async (key, by = 1, options = {}) => {
+    await this.#turn(`increment ${key}`);
+    const increment = makeIncrement(by, options);
+    const problem = incrementProblem(increment);
+    if (problem !== undefined) throw new Error(problem);
+    this.beforeIncrement(key);
+    const fault = this.incrementFaults.shift();
+    const operation = `operation ${this.calls.length}`;
+    if (fault === 'dropped') throw lost(operation);
+    const before = this.#live(key);
+    const encoded = before && codec.encode(before.value);
+    const result = addTo({ value: encoded?.bytes ?? null, encoding: encoded?.encoding ?? 'bytes' }, increment);
+    if (typeof result === 'string') throw new FulcrumError(counterError(result));
+    const version = this.store(key, codec.decode(result.stored.value, result.stored.encoding), before?.expiresAtMs);
+    if (fault === undefined) return { ...written(key, before !== undefined, version), value: result.sum };
+    this.#done.set(operation, true);
+    throw lost(operation);
+  };
+
   resolve: KeyStore['resolve'] = async (key, operation) => {
     await this.#turn(`resolve ${key}`);
     const outcome = this.#done.get(operation) === true ? 'applied' : 'notApplied';
@@ -153,11 +185,25 @@ export class MemoryStore implements KeyStore {
     { prefix = '', from = '', pageSize = 1_000 } = {},
   ) {
     await this.#turn('list');
-    const keys = [...this.#kept.keys()]
-      .filter((key) => this.#live(key) !== undefined && key.startsWith(prefix) && key >= from)
-      .sort();
+    const keys = inRange([...this.#liveKeys(), ...this.lockedKeys], prefix, from);
     for (let at = 0; at < keys.length; at += pageSize) yield keys.slice(at, at + pageSize);
   };
+
+  pageKeys: KeyStore['pageKeys'] = async ({ prefix = '', from = '', limit = 100 } = {}) => {
+    await this.#turn('page');
+    const keys = inRange(this.#liveKeys(), prefix, from).filter((key) => !this.minorityKeys.has(key));
+    const pagination = {
+      hasMore: keys.length > limit,
+      level: 'QUORUM',
+      nextCursor: undefined,
+      nextOffset: undefined,
+    } as const;
+    return { keys: keys.slice(0, limit), pagination };
+  };
+
+  #liveKeys(): string[] {
+    return [...this.#kept.keys()].filter((key) => this.#live(key) !== undefined);
+  }
 
   #conditional(key: string, expect: string, write: () => MutateResult): MutateResult {
     this.interfere(key);
@@ -173,6 +219,10 @@ export class MemoryStore implements KeyStore {
     this.#done.set(operation, true);
     throw lost(operation);
   }
+}
+
+function inRange(keys: readonly string[], prefix: string, from: string): string[] {
+  return keys.filter((key) => key.startsWith(prefix) && key >= from).sort();
 }
 
 function lost(operation: string): FulcrumError {

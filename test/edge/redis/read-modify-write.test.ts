@@ -24,7 +24,8 @@ test('INCR retries after a conflicting write', async (t) => {
   const { redis, store } = await startTestEndpoint(t);
   let times = 3;
   store.interfere = (key) => {
-    if (times-- > 0) store.store(key, Buffer.from(String(times * 10)));
+    // A string rules out the native increment, so that every attempt is a compare-and-set.
+    if (times-- > 0) store.store(key, String(times * 10));
   };
   t.is(await redis.say('INCR k'), 1);
   store.interfere = () => undefined;

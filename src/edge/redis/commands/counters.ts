@@ -4,6 +4,7 @@ import { isInt64, NOT_AN_INTEGER, parseInt64, parseInteger } from '../rules/numb
 import { changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import { ErrorReply } from '../resp/reply.js';
+import { asAddition } from '../store/native-increment.js';
 import type { Edit, ExpiringValue } from '../store/read-modify-write.js';
 import { writeCommand, type Command } from './command.js';
 
@@ -24,18 +25,18 @@ function subtract(words: CommandArgs): Edit {
 }
 
 function add(amount: bigint): Edit {
-  return (held) => {
+  return asAddition(amount, (held) => {
     const before = held === null ? 0n : parseInt64(textOf(held));
     if (before === undefined) throw NOT_AN_INTEGER;
     const sum = before + amount;
     if (!isInt64(sum)) throw OVERFLOW;
     return { reply: sum, next: counted(held, sum.toString()) };
-  };
+  });
 }
 
 function addDecimal(words: CommandArgs): Edit {
   const amount = words.text(2);
-  return (held) => {
+  const edit: Edit = (held) => {
     const text = decimalSum(held === null ? '0' : textOf(held), amount);
     const nearest = Number(text);
     // A number stored by the SDK stays a number, unless a double would lose digits before the decimal point.
@@ -43,6 +44,8 @@ function addDecimal(words: CommandArgs): Edit {
       return { reply: decimalSum(String(nearest), '0'), next: { ...held, value: nearest } };
     return { reply: text, next: counted(held, text) };
   };
+  const integer = parseInt64(amount);
+  return integer === undefined ? edit : asAddition(integer, edit);
 }
 
 function textOf({ value }: ExpiringValue): string {

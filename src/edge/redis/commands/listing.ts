@@ -64,10 +64,10 @@ async function scan({ words, session, endpoint }: CommandCall): Promise<RespRepl
   if (cursor !== BEGINNING && after === undefined) throw unknownCursor(cursor);
   const found: Uint8Array[] = [];
   let looked = 0;
-  for await (const some of listed(session, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
-    if (!isEmpty) found.push(...matching(some, session.database, pattern));
-    looked += some.length;
-    if (looked >= count) return [endpoint.scanCursors.keep(some.at(-1)!), found];
+  for await (const page of listed(session, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
+    if (!isEmpty) found.push(...(await existingMatches(session, page, pattern)).map(redisKeyOf));
+    looked += page.keys.length;
+    if (looked >= count) return [endpoint.scanCursors.keep(page.keys.at(-1)!), found];
   }
   return [BEGINNING, found];
 }
@@ -89,8 +89,8 @@ function scanOptionsIn(words: CommandArgs): ScanOptions {
 async function keys({ words, session }: CommandCall): Promise<RespReply> {
   const pattern = words.bytes(1).toString('latin1');
   const found: Uint8Array[] = [];
-  for await (const some of listed(session, pattern, {})) {
-    found.push(...matching(some, session.database, pattern));
+  for await (const page of listed(session, pattern, {})) {
+    found.push(...(await existingMatches(session, page, pattern)).map(redisKeyOf));
     if (found.length > KEYS_MAX)
       throw new ErrorReply(`ERR More than ${KEYS_MAX} keys match. Use SCAN to list them in batches.`);
   }
@@ -99,7 +99,7 @@ async function keys({ words, session }: CommandCall): Promise<RespReply> {
 
 async function dbsize({ session }: CommandCall): Promise<RespReply> {
   let count = 0;
-  for await (const some of selectedKeys(session)) count += some.length;
+  for await (const page of listed(session, '*', {})) count += (await existingMatches(session, page, '*')).length;
   return count;
 }
 
@@ -137,31 +137,54 @@ interface Part {
   readonly pageSize?: number | undefined;
 }
 
-function ofDatabase(stored: readonly string[], database: number): string[] {
-  return stored.filter((key) => splitStoredKey(key).database === database);
+/** Stored keys that may have a value, and the prefix under which they were listed. */
+interface Candidates {
+  readonly prefix: string;
+  readonly keys: readonly string[];
 }
 
 async function* selectedKeys(session: RedisSession): AsyncGenerator<readonly string[], void, undefined> {
-  for await (const some of listed(session, '*', {})) yield ofDatabase(some, session.database);
+  for await (const page of listed(session, '*', {})) yield matching(page.keys, session.database, '*');
 }
 
-/** Returns the Redis keys of the stored keys that belong to the database and match the pattern. */
-function matching(stored: readonly string[], selected: number, pattern: string): Uint8Array[] {
-  return stored
-    .map(splitStoredKey)
-    .filter(({ database, key }) => database === selected && (pattern === '*' || matchesGlob(pattern, latin1OfKey(key))))
-    .map(({ key }) => bytesOfKey(key));
+/** Returns the stored keys that belong to the database and match the pattern. */
+function matching(stored: readonly string[], selected: number, pattern: string): string[] {
+  return stored.filter((one) => {
+    const { database, key } = splitStoredKey(one);
+    return database === selected && (pattern === '*' || matchesGlob(pattern, latin1OfKey(key)));
+  });
 }
 
 /**
- * Yields pages of stored keys that include the selected database's matches, narrowed to the pattern's literal prefix if
+ * Returns the matching candidates that have a value. A candidate may only be locked by a transaction, or remain on a
+ * replica that missed its deletion. A scan at QUORUM confirms most of them. The others are read as EXISTS reads them,
+ * because the scan can miss a recent write at ONE.
+ */
+async function existingMatches(session: RedisSession, page: Candidates, pattern: string): Promise<string[]> {
+  const matches = matching(page.keys, session.database, pattern);
+  const [from] = matches;
+  if (from === undefined) return [];
+  const limit = Math.min(page.keys.indexOf(matches.at(-1)!) - page.keys.indexOf(from) + 1, PAGE_KEYS_MAX);
+  const confirmed = new Set((await session.store.pageKeys({ prefix: page.prefix, from, limit, level: 'QUORUM' })).keys);
+  const doubtful = matches.filter((key) => !confirmed.has(key));
+  const reads = await Promise.all(doubtful.map((key) => session.turns.read(key, session.level)));
+  const absent = new Set(doubtful.filter((_, at) => !reads[at]!.found));
+  return matches.filter((key) => !absent.has(key));
+}
+
+function redisKeyOf(stored: string): Uint8Array {
+  return bytesOfKey(splitStoredKey(stored).key);
+}
+
+/**
+ * Yields pages of candidates that include the selected database's matches, narrowed to the pattern's literal prefix if
  * it has one.
  */
 async function* listed(
   { store, database }: RedisSession,
   pattern: string,
   { after, pageSize }: Part,
-): AsyncGenerator<readonly string[], void, undefined> {
+): AsyncGenerator<Candidates, void, undefined> {
   const prefix = literalPrefix(pattern);
   // Narrow the scan by prefix only if the prefix is ASCII. Other bytes are encoded differently in text keys and binary
   // keys, so matches would be missed.
@@ -172,7 +195,7 @@ async function* listed(
   for (const one of prefixes.map((text) => inDatabase(database, text))) {
     const isWithin = after === undefined || after.startsWith(one);
     const range: ListKeysOptions = { prefix: one, from: isWithin ? from : '' };
-    yield* store.listKeys(pageSize === undefined ? range : { ...range, pageSize });
+    for await (const some of store.listKeys({ ...range, pageSize })) yield { prefix: one, keys: some };
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * Atomic read-modify-write: reads a key, applies edits, writes with compare-and-set, and retries on conflict. A write
- * with an unknown outcome is resolved before any retry, so each edit takes effect exactly once.
+ * with an unknown outcome is resolved before any retry, so each edit takes effect exactly once. After
+ * a conflict, additions use the cluster's own increment, which cannot conflict.
  */
 import type { Client } from '../../../client/client.js';
 import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
@@ -10,6 +11,7 @@ import type { Receipt } from '../../../core/receipt.js';
 import type { Clock } from '../../../ports/clock.js';
 import type { Random } from '../../../ports/random.js';
 import type { RespReply } from '../resp/reply.js';
+import { incrementFor, sendIncrement } from './native-increment.js';
 import { resolveUnknownOutcome, backOff, type FoundWrite } from './unknown-outcomes.js';
 import { retryTransient } from './transient-retry.js';
 
@@ -42,6 +44,8 @@ export interface WaitingEdit {
   readonly reject: (error: unknown) => void;
 }
 
+type Answer = { readonly reply: RespReply } | Error;
+
 /** A key's last known value and version. */
 export interface KnownValue {
   readonly held: ExpiringValue | null;
@@ -49,7 +53,7 @@ export interface KnownValue {
 }
 
 interface EditDeps {
-  readonly store: Pick<Client, 'get' | 'delete' | 'compareAndSet' | 'resolve'>;
+  readonly store: Pick<Client, 'get' | 'delete' | 'compareAndSet' | 'increment' | 'resolve'>;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -75,7 +79,7 @@ export class VersionChanged extends Error {}
 /** Errors after which nothing was written and the edits are retried. */
 const RETRY_CODES: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD'];
 
-/** Applies the edits and settles their promises. Resolves to the resulting value, or undefined on failure. */
+/** Applies the edits and settles their promises. Resolves to the resulting value, or undefined if it is unknown. */
 export async function applyChanges(deps: EditDeps, plan: ChangePlan): Promise<KnownValue | undefined> {
   try {
     return await new ReadModifyWrite(deps, plan).run();
@@ -102,6 +106,7 @@ class ReadModifyWrite {
       const { found, value, expiresAtMs, version, receipt } = await this.#read();
       if (this.plan.required !== undefined && version !== this.plan.required.version) throw new VersionChanged();
       const held = found ? { value, expiresAtMs } : null;
+      if (attempt > 0 && (await this.#increment(held))) return undefined;
       const current = { held, version: found && version !== undefined ? version : 'absent' };
       const done = await this.#try(current, receipt);
       if (done !== undefined) return done;
@@ -121,13 +126,30 @@ class ReadModifyWrite {
     if (isUnchanged && read === undefined) return undefined;
     const written = isUnchanged ? { version: current.version, receipt: read } : await this.#write(current, held);
     if (written === undefined) return undefined;
+    this.#settle(answers, written.receipt!);
+    // A deleted key has a version, but the next compare-and-set must expect `absent`.
+    return { held, version: held === null ? 'absent' : written.version! };
+  }
+
+  /** Runs the edits as one native increment. Returns false if it is not equivalent or was not applied. */
+  async #increment(held: ExpiringValue | null): Promise<boolean> {
+    const { key, level, waiting } = this.plan;
+    const edits = waiting.map(({ change }) => change);
+    const increment = incrementFor(edits, held?.value);
+    if (increment === undefined) return false;
+    const result = await sendIncrement(this.deps, key, increment, () => ({ level, timeoutMs: this.#leftMs() }));
+    if (result === undefined) return false;
+    const before = { value: result.value - increment.by, expiresAtMs: undefined };
+    this.#settle((await applied(waiting, before, this.#nowMs())).answers, result.receipt);
+    return true;
+  }
+
+  #settle(answers: readonly Answer[], receipt: Receipt): void {
     this.plan.waiting.forEach(({ resolve, reject }, index) => {
       const answer = answers[index]!;
       if (answer instanceof Error) reject(answer);
-      else resolve({ reply: answer.reply, receipt: written.receipt! });
+      else resolve({ reply: answer.reply, receipt });
     });
-    // A deleted key has a version, but the next compare-and-set must expect `absent`.
-    return { held, version: held === null ? 'absent' : written.version! };
   }
 
   #read(): ReturnType<Client['get']> {
@@ -175,12 +197,9 @@ async function applied(
   waiting: readonly WaitingEdit[],
   first: ExpiringValue | null,
   nowMs: number,
-): Promise<{
-  readonly answers: readonly ({ readonly reply: RespReply } | Error)[];
-  readonly held: ExpiringValue | null;
-}> {
+): Promise<{ readonly answers: readonly Answer[]; readonly held: ExpiringValue | null }> {
   let held = first;
-  const answers: ({ readonly reply: RespReply } | Error)[] = [];
+  const answers: Answer[] = [];
   for (const { change } of waiting) {
     try {
       const result = change(held, nowMs);

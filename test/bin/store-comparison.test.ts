@@ -1,0 +1,24 @@
+import test from 'ava';
+import { compareStores } from '../../src/bin/copying/comparison.js';
+import type { Client } from '../../src/index.js';
+
+/** A store that lists the keys `listed`, of which only `stored` have a value. */
+function storeOf(listed: readonly string[], stored: readonly string[]): Client {
+  return {
+    listKeys: async function* () {
+      yield await Promise.resolve(listed);
+    },
+    getMany: (keys: readonly string[]) =>
+      Promise.resolve(keys.map((key) => ({ key, ok: true, result: { found: stored.includes(key) } }))),
+  } as unknown as Client;
+}
+
+test('a listed key without a value is not counted as compared', async (t) => {
+  const [from, to] = [storeOf(['a', 'b', 'locked'], ['a', 'b']), storeOf(['a', 'stale'], ['a'])];
+  t.deepEqual(await compareStores(from, to, () => undefined), {
+    compared: 2,
+    missing: ['b'],
+    extra: [],
+    different: [],
+  });
+});

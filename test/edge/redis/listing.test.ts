@@ -1,0 +1,35 @@
+/** KEYS, SCAN and DBSIZE agree with EXISTS, although the nodes list every key that may have a value. */
+import test from 'ava';
+import type { RawRedis } from './raw-redis.js';
+import { startTestEndpoint } from './redis-rig.js';
+
+async function scanned(redis: RawRedis, options: string): Promise<string[]> {
+  const found: string[] = [];
+  let cursor = '0';
+  do {
+    const [next, keys] = (await redis.say(`SCAN ${cursor} ${options}`)) as [string, string[]];
+    found.push(...keys);
+    cursor = next;
+  } while (cursor !== '0');
+  return found;
+}
+
+test('listings omit a key that is only locked, and include one that only a minority holds', async (t) => {
+  const { redis, store } = await startTestEndpoint(t);
+  await redis.say('MSET b 1 d 1 f 1');
+  for (const key of ['a', 'c', 'cc', 'g']) store.lockedKeys.add(key);
+  store.minorityKeys.add('d');
+  t.deepEqual(await redis.say('KEYS *'), ['b', 'd', 'f']);
+  t.deepEqual(await redis.say('KEYS c*'), []);
+  t.deepEqual(await redis.say('KEYS [a-d]'), ['b', 'd']);
+  t.is(await redis.say('DBSIZE'), 3);
+  for (const count of [1, 2, 3, 100]) t.deepEqual(await scanned(redis, `COUNT ${count}`), ['b', 'd', 'f']);
+});
+
+test('a listing reads no key that a scan confirms', async (t) => {
+  const { redis, store } = await startTestEndpoint(t);
+  for (let i = 0; i < 2_500; i += 1) store.store(`key${i}`, i);
+  t.is(await redis.say('DBSIZE'), 2_500);
+  t.is(((await redis.say('KEYS *7')) as string[]).length, 250);
+  t.false(store.calls.some((call) => call.startsWith('get')));
+});
