@@ -35,7 +35,14 @@ const STATUS_OF: Record<ErrorCode, status> = {
   PERMISSION_DENIED: status.PERMISSION_DENIED,
 };
 
-const DETAILS_CHARACTERS_MAX = 1_024;
+/**
+ * The limit on a status's metadata and percent-encoded message together. By default nginx accepts 4 KiB of response
+ * headers, including the standard ones, and replaces a larger status with its own error.
+ */
+const STATUS_BYTES_MAX = 3_800;
+/** The message's minimum share of that limit. The rest has space for a key of the maximum length. */
+const MESSAGE_BYTES_MIN = 256;
+const ELLIPSIS = '...';
 
 /** The final status of a gRPC call. */
 export type CallStatus = Pick<StatusObject, 'code' | 'details' | 'metadata'>;
@@ -44,22 +51,28 @@ export type CallStatus = Pick<StatusObject, 'code' | 'details' | 'metadata'>;
 export function statusOf(reply: ErrorReply, operationId: string): CallStatus {
   const { error, version, existed } = reply;
   const metadata = new Metadata();
+  let bytesLeft = STATUS_BYTES_MAX;
+  // A field that does not fit is omitted, so the fields of unbounded length come last.
   const set = (name: string, value: number | boolean | string | undefined): void => {
-    if (value !== undefined && value !== '') metadata.set(`fulcrum-${name}`, String(value));
+    if (value === undefined || value === '') return;
+    const [field, text] = [`fulcrum-${name}`, String(value)];
+    if (field.length + text.length > bytesLeft - MESSAGE_BYTES_MIN) return;
+    bytesLeft -= field.length + text.length;
+    metadata.set(field, text);
   };
   set('code', error.code);
   set('definite', error.definite);
   set('retryable', error.retryable);
   set('required', error.required);
   set('received', error.received);
-  set('missing', error.missing?.map((name) => encodeURIComponent(name.toWellFormed())).join(','));
   set('retry-after-ms', error.retryAfterMs);
   set('floor', error.floor);
   set('version', version === undefined || version.time === 0 ? undefined : formatVersion(version));
   set('existed', existed);
-  set('key', encodeURIComponent(error.key ?? ''));
   set('operation-id', operationId);
-  return { code: STATUS_OF[error.code], details: detailsOf(error.message), metadata };
+  set('key', encodeURIComponent(error.key?.toWellFormed() ?? ''));
+  set('missing', error.missing?.map((name) => encodeURIComponent(name.toWellFormed())).join(','));
+  return { code: STATUS_OF[error.code], details: detailsOf(error.message, bytesLeft), metadata };
 }
 
 /** Returns the status for an error without an operation ID. */
@@ -126,8 +139,25 @@ function codeOf(code: status | undefined, error: unknown): ErrorCode {
 }
 
 /**
- * Truncates a message for a gRPC status and replaces lone surrogates, on which grpc-js's call to encodeURI would throw.
+ * Shortens a message to `bytesMax` once grpc-js has applied encodeURI, which would throw on a lone surrogate. Removes
+ * the middle, because a message starts with the cause and ends with the effect and the remedy.
  */
-function detailsOf(message: string): string {
-  return message.slice(0, DETAILS_CHARACTERS_MAX).toWellFormed();
+function detailsOf(message: string, bytesMax = STATUS_BYTES_MAX): string {
+  const start = message.slice(0, bytesMax + 1).toWellFormed();
+  if (encodeURI(start).length <= bytesMax) return start;
+  const half = (bytesMax - ELLIPSIS.length) / 2;
+  const end = leading(Array.from(message.slice(-bytesMax).toWellFormed()).reverse(), half).reverse();
+  return [...leading(start, half), ELLIPSIS, ...end].join('');
+}
+
+/** Returns the first characters that fit in `bytesMax` when percent-encoded. */
+function leading(characters: Iterable<string>, bytesMax: number): string[] {
+  const kept: string[] = [];
+  let bytes = 0;
+  for (const character of characters) {
+    bytes += encodeURI(character).length;
+    if (bytes > bytesMax) break;
+    kept.push(character);
+  }
+  return kept;
 }

@@ -6,13 +6,17 @@ import { connect } from '../../../src/index.js';
 import { node, NOWHERE } from '../../adapters/grpc/link-node.js';
 import { FakeKv, get, startWire, TestPipe } from '../../adapters/transport-harness.js';
 import { until } from '../../until.js';
+import { checkAwkwardKeys } from './awkward-keys.js';
 import { NGINX, startNginx } from './nginx.js';
 
 const withNginx = NGINX === undefined ? test.serial.skip : test.serial;
 
 for (const [settings, title] of [
   [undefined, 'the documented settings carry 4 MiB on one stream'],
-  ['', 'the default settings cut a stream after 1 MiB'],
+  [
+    'server { listen 8401 http2; location / { grpc_pass grpc://10.0.0.1:7401; } }',
+    'the default settings cut a stream after 1 MiB',
+  ],
 ] as const) {
   withNginx(title, async (t) => {
     const { server } = await startWire();
@@ -26,6 +30,12 @@ for (const [settings, title] of [
     t.is(client.echoes.length === 64, settings === undefined, client.reason?.message);
   });
 }
+
+withNginx('awkward keys and the errors that name them pass through', async (t) => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const { addresses } = await startNginx(t, [cluster.nodes[0]!.address]);
+  await checkAwkwardKeys(t, addresses[0]!);
+});
 
 withNginx('a call in flight finishes on the old connection while new calls use the new one', async (t) => {
   const fake = new FakeKv();

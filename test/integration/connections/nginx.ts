@@ -1,11 +1,12 @@
 /** Runs nginx as a gRPC proxy on loopback, with the settings that docs/proxies.md recommends. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
+import { documentedBlock, withAddresses } from '../documented-proxies.js';
 import { until } from '../../until.js';
 
 export const NGINX = ['nginx', '/usr/sbin/nginx'].find((command) => spawnSync(command, ['-v']).status === 0);
@@ -19,20 +20,14 @@ export interface Nginx {
   quit(): Promise<void>;
 }
 
-/** Returns the directives for long streams from the documented configuration. */
-async function documentedSettings(): Promise<string> {
-  const page = await readFile(new URL('../../../../docs/proxies.md', import.meta.url), 'utf8');
-  return /grpc_pass [^;]+;([^}]+)\}/.exec(page)![1]!;
-}
-
-export async function startNginx(t: ExecutionContext, upstreams: readonly string[], settings?: string): Promise<Nginx> {
+/** `block` replaces the documented server block, and has the same example addresses. */
+export async function startNginx(t: ExecutionContext, upstreams: readonly string[], block?: string): Promise<Nginx> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-nginx-'));
   const addresses = (await randomFreePorts(upstreams.length)).map((port) => `127.0.0.1:${port}`);
-  const directives = settings ?? (await documentedSettings());
+  const server = block ?? (await documentedBlock('proxies.md', 'nginx'));
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);
-  const servers = upstreams.map(
-    (upstream, at) =>
-      `server { listen ${addresses[at]} http2; location / { grpc_pass grpc://${upstream}; ${directives} } }`,
+  const servers = upstreams.map((upstream, at) =>
+    withAddresses(server, { 8401: addresses[at]!, '10.0.0.1:7401': upstream }),
   );
   await writeFile(
     join(folder, 'nginx.conf'),

@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { connect } from '../../../src/index.js';
 import { untilAnswered } from '../calls/client-helpers.js';
+import { checkAwkwardKeys } from '../connections/awkward-keys.js';
 import { HAS_HAPROXY, startHaproxy, type Balancing } from './haproxy.js';
 import { UnaryClient } from '../calls/unary-client.js';
 
@@ -67,6 +68,7 @@ for (const mode of ['tcp', 'http'] as const) {
     for (let i = 0; i < 30; i += 1) coordinators.add((await untilDone(() => client.get('k'))).receipt.coordinator);
     if (mode === 'tcp') t.is(coordinators.size, 1, 'one connection leads to one node');
     else t.is(coordinators.size, 3, 'each call goes to the next node');
+    await checkAwkwardKeys(t, address);
     await cluster.kill([...coordinators][0]!);
     const { value } = await untilDone(() => client.get('k'));
     t.is(value.toString(), 'v');

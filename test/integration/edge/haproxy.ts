@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import type { LocalCluster } from '../../../cluster/index.js';
+import { documentedBlock, withAddresses } from '../documented-proxies.js';
 
 export const HAS_HAPROXY = spawnSync('haproxy', ['-v']).status === 0;
 
@@ -18,35 +19,12 @@ export interface Haproxy {
   stop(): Promise<void>;
 }
 
-/** Builds an HAProxy configuration that checks each node's /readyz every 250 ms. */
-function configOf(mode: Balancing, port: number, cluster: LocalCluster): string {
-  const h2 = mode === 'http' ? ' proto h2' : '';
-  const servers = cluster.nodes.map(({ id, address, http }) => {
-    const [, httpPort] = http.split(':');
-    return `  server ${id} ${address}${h2} check check-proto h1 port ${httpPort} inter 250ms fastinter 100ms fall 2 rise 1`;
-  });
-  return [
-    'global',
-    '  maxconn 256',
-    'defaults',
-    `  mode ${mode}`,
-    '  timeout connect 500ms',
-    '  timeout client 1h',
-    '  timeout server 1h',
-    '  timeout tunnel 1h',
-    '  retries 3',
-    '  option redispatch 1',
-    'frontend clients',
-    `  bind 127.0.0.1:${port}${h2}`,
-    '  default_backend nodes',
-    'backend nodes',
-    '  balance roundrobin',
-    '  option httpchk GET /readyz',
-    '  http-check expect status 200',
-    '  default-server on-marked-down shutdown-sessions',
-    ...servers,
-    '',
-  ].join('\n');
+/** Returns the documented configuration with the addresses of a three-node cluster. */
+async function configOf(mode: Balancing, port: number, { nodes }: LocalCluster): Promise<string> {
+  const addresses: Record<string, string> = { '*:7400': `127.0.0.1:${port}` };
+  for (const [at, { address, http }] of nodes.entries())
+    addresses[`10.0.0.${at + 1}:7401 check port 7501`] = `${address} check port ${http.split(':')[1]}`;
+  return withAddresses(await documentedBlock('proxies.md', 'haproxy', `mode ${mode}`), addresses);
 }
 
 /** Starts HAProxy and resolves once it accepts connections. */
@@ -54,7 +32,7 @@ export async function startHaproxy(mode: Balancing, cluster: LocalCluster): Prom
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-haproxy-'));
   const [port] = await randomFreePorts(1);
   const file = join(folder, 'haproxy.cfg');
-  await writeFile(file, configOf(mode, port!, cluster));
+  await writeFile(file, await configOf(mode, port!, cluster));
   const child = spawn('haproxy', ['-db', '-f', file], { stdio: ['ignore', 'ignore', 'pipe'] });
   const said: string[] = [];
   child.stderr.on('data', (chunk: Buffer) => said.push(chunk.toString()));
