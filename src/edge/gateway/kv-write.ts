@@ -85,7 +85,10 @@ export async function postUnder(
 }
 
 function locationOf(key: string, { headers }: GatewayRequest): string {
-  return `${forwardedPrefix(headers)}/kv/${key.split('/').map(encodeURIComponent).join('/')}`;
+  const segments = key.split('/').map(encodeURIComponent);
+  // A client resolves the dot segments of a URL, and would then request another key.
+  const separator = segments.includes('.') || segments.includes('..') ? '%2F' : '/';
+  return `${forwardedPrefix(headers)}/kv/${segments.join(separator)}`;
 }
 
 function written(status: 200 | 201, { key, version, existed, receipt }: MutateResult): GatewayResponse {
