@@ -5,7 +5,7 @@ import type { Client } from '../../src/index.js';
 /** A store that lists the keys `listed`, of which only `stored` have a value. */
 function storeOf(listed: readonly string[], stored: readonly string[]): Client {
   return {
-    listKeys: async function* () {
+    async *listKeys() {
       yield await Promise.resolve(listed);
     },
     getMany: (keys: readonly string[]) =>

@@ -95,7 +95,7 @@ test('a Redis connection that closes during AUTH releases its client', async (t)
   leaving.socket.write('AUTH ada\r\n');
   await until(() => events.includes('connect ada'));
   leaving.socket.resetAndDestroy();
-  await until(async () => String(await observer.say('INFO clients')).includes('connected_clients:1'));
+  await until(async () => ((await observer.say('INFO clients')) as string).includes('connected_clients:1'));
   connected();
   await observer.say('PING');
   await visit(users);

@@ -140,9 +140,9 @@ export class MemoryStore implements KeyStore {
     });
   };
 
-  increment: KeyStore['increment'] = async (key, by = 1, options = {}) => {
+  increment: KeyStore['increment'] = async (key, by, options) => {
     await this.#turn(`increment ${key}`);
-    const increment = makeIncrement(by, options);
+    const increment = makeIncrement(by ?? 1, options);
     const problem = incrementProblem(increment);
     if (problem !== undefined) throw new Error(problem);
     this.beforeIncrement(key);
@@ -189,7 +189,8 @@ export class MemoryStore implements KeyStore {
     for (let at = 0; at < keys.length; at += pageSize) yield keys.slice(at, at + pageSize);
   };
 
-  pageKeys: KeyStore['pageKeys'] = async ({ prefix = '', from = '', limit = 100 } = {}) => {
+  pageKeys: KeyStore['pageKeys'] = async (options) => {
+    const { prefix = '', from = '', limit = 100 } = options ?? {};
     await this.#turn('page');
     const keys = inRange(this.#liveKeys(), prefix, from).filter((key) => !this.minorityKeys.has(key));
     const pagination = {

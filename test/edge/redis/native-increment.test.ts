@@ -66,7 +66,7 @@ test('replies, stored type and expiry are the same with and without conflicts', 
     fc.asyncProperty(values, fc.array(commands, { minLength: 1, maxLength: 5 }), async (value, lines) => {
       // The first command runs alone and the others as one batch. Each of the two meets a conflict.
       contend(contended.store, 2, value === undefined ? undefined : expiry);
-      t.deepEqual(await run(contended, value, lines), await run(plain, value, lines), `${lines.join('; ')}`);
+      t.deepEqual(await run(contended, value, lines), await run(plain, value, lines), lines.join('; '));
     }),
     { numRuns: 400 },
   );
@@ -83,8 +83,8 @@ for (const [title, replace, reply, stored] of [
     2 ** 53,
     Buffer.from('9007199254740992'),
   ],
-  ['becomes text', (store) => store.store('k', 'x'), 'ERR value is not an integer or out of range', 'x'],
-] satisfies [string, (store: MemoryStore) => void, unknown, unknown][]) {
+  ['becomes text', (store) => store.store('k', 'x'), '-ERR value is not an integer or out of range', 'x'],
+] satisfies [string, (store: MemoryStore) => void, number | string, unknown][]) {
   test(`INCR falls back to compare-and-set if the value ${title} just before the increment`, async (t) => {
     const { redis, store } = await startTestEndpoint(t);
     store.store('k', 5);
@@ -93,7 +93,7 @@ for (const [title, replace, reply, stored] of [
       store.beforeIncrement = () => undefined;
       replace(store);
     };
-    t.true(String(await redis.say('INCR k')).endsWith(String(reply)));
+    t.is(await redis.say('INCR k'), reply);
     t.deepEqual(store.valueOf('k'), stored);
     t.true(store.calls.includes('increment k'));
   });
@@ -105,7 +105,7 @@ test('an increment is applied once if its request or response is lost', async (t
   contend(store);
   store.incrementFaults.push('dropped', undefined, 'lost');
   t.is(await redis.say('INCR k'), 6);
-  t.regex(String(await redis.say('INCR k')), /OUTCOME_UNKNOWN .* was applied once/);
+  t.regex((await redis.say('INCR k')) as string, /OUTCOME_UNKNOWN .* was applied once/);
   t.is(store.valueOf('k'), 7);
 });
 
