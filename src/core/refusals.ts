@@ -144,8 +144,8 @@ export function tooOld(floor: number): ErrorReply {
 export function opMismatch(): ErrorReply {
   return never(
     'OP_MISMATCH',
-    'this operation id was used with another payload, or was resolved as not applied. Nothing was changed; ' +
-      'use one id for one write',
+    'this operation id was used with another payload or by another user, or was resolved as not applied. ' +
+      'Nothing was changed; use one id for one write',
   );
 }
 

@@ -6,6 +6,7 @@ import type { MemberStatus } from '../core/members/member-status.js';
 import type { NodeState, NodeStats } from '../core/live/node-stats.js';
 import type { Layout } from '../core/members/rebalance-plan.js';
 import { lostIn, type TransactionStatus } from '../core/members/membership-config.js';
+import { attributedTo } from '../core/operation-user.js';
 import { defaultLevel, type PolicyState } from '../core/policy.js';
 import {
   isRangeRequest,
@@ -178,7 +179,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
-    this.#execute(this.live.received(request, this.policyState.policy), done, {
+    this.#execute(attributedTo(this.live.received(request, this.policyState.policy), caller?.who), done, {
       origin: 'client',
       connection: caller?.connection ?? '',
     });

@@ -12,8 +12,10 @@ export interface PresentedCredentials {
 
 /** An authenticated caller. Check `grants` on every request, because permissions can change while a stream is open. */
 export interface Identity {
-  /** The user name; empty if authentication is disabled. */
+  /** The user name; empty if the caller presented none. */
   readonly name: string;
+  /** True while authentication is disabled, so that `name` is only the caller's claim. */
+  readonly isUnverified?: boolean;
   /** The caller's current permissions; undefined if its access was revoked. */
   readonly grants: Grants | undefined;
 }

@@ -62,8 +62,8 @@ export function interruptedInFlight(
 
 export function opIdUnavailable(key: string, opId: string): FulcrumError {
   const message =
-    `${title(key)} was refused: opId ${JSON.stringify(opId)} was used for another key or another kind of write, or was ` +
-    'resolved as not applied. Nothing was written; use a new opId';
+    `${title(key)} was refused: opId ${JSON.stringify(opId)} was used by another user, for another key or for ` +
+    'another kind of write, or was resolved as not applied. Nothing was written; use a new opId';
   return permanentRefusal('OP_MISMATCH', message);
 }
 

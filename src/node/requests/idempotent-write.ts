@@ -13,6 +13,7 @@ import {
 } from '../../core/idempotency-record.js';
 import { outcomeToRecord, refusalAsUnknown } from '../../core/idempotency-outcome.js';
 import { majority } from '../../core/level.js';
+import { areOfDifferentUsers } from '../../core/operation-user.js';
 import { isLookUp } from '../../core/register/operation.js';
 import { withCounter, type ErrorReply, type MutateRequest, type Reply } from '../../core/request.js';
 import type { Kv } from '../../ports/kv.js';
@@ -103,6 +104,7 @@ export class IdempotentWrite implements Ticking {
 
   #matches(claim: IdempotencyRecord): boolean {
     const { request, key } = this.#pending;
+    if (areOfDifferentUsers(claim.operation, request.operation.id)) return false;
     return claim.key === key && (this.#isLookup || claim.fingerprint === request.operation.fingerprint);
   }
 
@@ -207,7 +209,9 @@ export class IdempotentWrite implements Ticking {
     const { mint, clock, links } = this.#context;
     const leadMs = Math.min(1.5 * this.#register.lastWriteMs, CLOCK_BOUND_MS, this.#timeLeft() / 4);
     const dueMs = clock.monotonicMs() + leadMs;
-    const operation = mint.backdated(Math.max(links.now(), this.#floor + 1) + Math.round(leadMs * 1_000));
+    const id = mint.backdated(Math.max(links.now(), this.#floor + 1) + Math.round(leadMs * 1_000));
+    // The name says which user the record belongs to (rule 20e).
+    const operation = { ...id, node: claim.operation.node };
     const renewed = { ...claim, operation, attempts: [this.#attemptId()] };
     this.#register.write(renewed, (reply) => {
       if (reply.kind !== 'mutated') this.#afterRefusal(reply);

@@ -8,9 +8,10 @@ import {
   type IdempotencyRecord,
   type RecordedOutcome,
 } from '../../core/idempotency-record.js';
+import { areOfDifferentUsers, isSameOperation } from '../../core/operation-user.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import * as refusals from '../../core/refusals.js';
-import { maxBallot, NO_BALLOT, sameBallot } from '../../core/register/ballot.js';
+import { maxBallot, NO_BALLOT } from '../../core/register/ballot.js';
 import { makeOperation, type Operation } from '../../core/register/operation.js';
 import { NO_VERSION } from '../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply } from '../../core/request.js';
@@ -120,7 +121,8 @@ export class CommitCall extends Attempts {
       const record = decodeIdempotencyRecord(reply.value);
       const isSame = this.#transaction.action === 'resolve' || record?.fingerprint === operation.fingerprint;
       if (record?.key !== '' || record.outcome === null || !isSame) return this.fail(refusals.opMismatch());
-      const isOwn = this.#isRetriedByCaller && sameBallot(record.operation, operation.id);
+      if (areOfDifferentUsers(record.operation, operation.id)) return this.fail(refusals.opMismatch());
+      const isOwn = this.#isRetriedByCaller && isSameOperation(record.operation, operation.id);
       this.#answer(record.outcome, { ...reply.receipt, guarantee: record.outcome.guarantee }, [], !isOwn);
     });
   }

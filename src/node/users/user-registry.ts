@@ -268,6 +268,10 @@ class CachedIdentity implements Identity {
     this.#grants = registry.grantsOf(name, token);
   }
 
+  get isUnverified(): boolean {
+    return this.#registry.isOpen;
+  }
+
   get grants(): Grants | undefined {
     const { snapshot } = this.#registry;
     if (snapshot === this.#snapshot) return this.#grants;

@@ -1,15 +1,20 @@
 import test from 'ava';
 import { idempotencyRecordKey, idempotencyRecordPut } from '../../../src/core/idempotency-record.js';
+import { attributedTo } from '../../../src/core/operation-user.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
 
 /** Stores a record without an outcome, and moves the key's window past its operation. */
-function abandoned(fields: { shared: boolean; attempts?: string[] }): { cluster: TestCluster; key: string } {
+function abandoned(
+  fields: { shared: boolean; attempts?: string[] },
+  sender = 'client',
+): { cluster: TestCluster; key: string } {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { id, fingerprint } = putOperation(cluster.opTime(), 'v');
-  const put = idempotencyRecordPut({ key, fingerprint, operation: id, outcome: null, ...fields }, 'absent');
+  const record = { key, fingerprint, operation: { ...id, node: sender }, outcome: null, ...fields };
+  const put = idempotencyRecordPut(record, 'absent');
   const operation = makeOperation(id, 'consensus', put);
   const request = { key: idempotencyRecordKey('order'), operation, name: null, timeoutMs: 1_000 };
   cluster.of('n1').node.own.execute({ kind: 'mutate', level: 'QUORUM', ...request }, () => undefined);
@@ -32,6 +37,17 @@ test('an operation evicted from the deduplication window runs once if all its at
   const versions = answers.map((answer) => cluster.mutated(answer).version);
   const { version } = cluster.value(cluster.get('n1', key));
   t.deepEqual(versions, [version, version, version]);
+});
+
+test('an unfinished record belongs to its user before and after its operation id is replaced', (t) => {
+  const { cluster, key } = abandoned({ shared: false, attempts: [] }, '<user ada>');
+  const outcomes = ['bob', 'ada', 'bob', 'ada'].map((name) => {
+    const operation = putOperation(cluster.opTime(), 'v');
+    const request = { kind: 'mutate', key, level: 'QUORUM', operation, name: 'order', timeoutMs: 1_000 } as const;
+    const reply = cluster.reply(cluster.ask('n2', attributedTo(request, { name })));
+    return reply.kind === 'error' ? reply.error.code : reply.kind;
+  });
+  t.deepEqual(outcomes, ['OP_MISMATCH', 'mutated', 'OP_MISMATCH', 'mutated']);
 });
 
 test('a queued duplicate of an idempotent write keeps its own deadline and payload check', (t) => {

@@ -1,5 +1,6 @@
 /** A simulated machine that runs a real node. Its disk and clock persist across process restarts. */
 import type { RefusedChange } from '../../../src/ports/admin.js';
+import type { Caller } from '../../../src/ports/kv.js';
 import type { Ballot, Micros } from '../../../src/core/register/ballot.js';
 import type { Layout, ConfigChange } from '../../../src/core/members/rebalance-plan.js';
 import { Ring } from '../../../src/core/ring.js';
@@ -235,14 +236,14 @@ export class SimNode {
   }
 
   /** Delivers a client request. `done` is never called if the process is down or crashes first. */
-  execute(request: Request, done: (reply: Reply) => void): void {
+  execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const node = this.#process?.node;
     const answered = (reply: Reply): void => {
       this.#options.observer.answered(this.name, request, reply);
       done(reply);
     };
     const seen = request.kind === 'get' ? node?.tryLocalRead(request) : undefined;
-    if (seen === undefined) node?.execute(request, answered);
+    if (seen === undefined) node?.execute(request, answered, caller);
     else answered(seen);
   }
 

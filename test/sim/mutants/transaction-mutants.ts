@@ -289,4 +289,18 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     find: 'seenAt) >= 0',
     by: 'seenAt) > 0',
   },
+  {
+    name: "a transaction replayed from another user's record",
+    scenario: 'transaction of another user',
+    file: 'node/transaction/commit-call',
+    find: 'areOfDifferentUsers(record.operation, operation.id)',
+    by: 'false',
+  },
+  {
+    name: "a write replayed from another user's record",
+    scenario: 'write of another user',
+    file: 'node/requests/idempotent-write',
+    find: 'areOfDifferentUsers(claim.operation, request.operation.id)',
+    by: 'false',
+  },
 ];

@@ -207,4 +207,47 @@ export const COMMIT_SCENARIOS: readonly DirectedScenario[] = [
       s: snapshot x y via n1                => absent 1 linearizable
     `,
   },
+  {
+    name: 'transaction of another user',
+    title: "a user does not get the outcome of another user's idempotency key",
+    text: `${BOTH_ZERO}
+      a: try x=1 op-id one user ada slot n3 via n1 => ok linearizable
+      b: try y=1 op-id one user bob slot n2 via n1 => OP_MISMATCH
+      c: resolve op-id one user bob via n2  => OP_MISMATCH
+      d: try x=2 op-id one user ada via n2  => ok quorum replayed
+      e: resolve op-id one user ada via n1  => ok quorum replayed
+      f: atomic x=3 op-id two user ada via n3 => ok linearizable
+      g: atomic x=3 op-id two user bob via n3 => OP_MISMATCH
+      h: atomic x?absent op-id three user ada via n3 => CONDITION_FAILED
+      i: atomic x?absent op-id three user bob via n3 => OP_MISMATCH
+      s: snapshot x y via n1                => 3 0 linearizable
+    `,
+  },
+  {
+    name: 'transaction without a user',
+    title: 'a retry replays if only one of the attempts has a user, as during an upgrade',
+    text: `${BOTH_ZERO}
+      a: try x=1 op-id one via n3           => ok linearizable
+      a again user ada via n3               => ok quorum # its own commit, so not a replay
+      b: try x=2 op-id one user ada via n2  => ok quorum replayed
+      c: try y=1 op-id two user ada via n3  => ok linearizable
+      c again via n3                        => ok quorum
+      d: try y=2 op-id two via n1           => ok quorum replayed
+      s: snapshot x y via n1                => 1 1 linearizable
+    `,
+  },
+  {
+    name: 'write of another user',
+    title: "a user's write neither joins nor replays the identical write of another user",
+    text: `${BOTH_ZERO}
+      a: increment y 1 op-id one user ada meanwhile via n1
+      b: increment y 1 op-id one user bob meanwhile via n1
+      run 1s
+      a                                     => 1 linearizable
+      b                                     => OP_MISMATCH
+      b again user bob via n3               => OP_MISMATCH
+      a again user ada via n3               => 1 linearizable replayed
+      a again via n3                        => 1 linearizable replayed
+    `,
+  },
 ];

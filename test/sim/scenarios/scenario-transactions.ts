@@ -4,6 +4,8 @@
  *     a: atomic x=1 y=absent via n3     write x and delete y, in a slot whose primary is n3
  *     a: atomic x?z y?absent via n3     check that x has the version of `z`, and that y has no value
  *     ... slot n3,n4,n5                 use a slot whose replicas begin with these nodes
+ *     a: try x=1 op-id one via n3       commit as `client.transaction` does
+ *     r: resolve op-id one via n3       look up the outcome of a transaction
  *     s: snapshot x y via n3            read both keys
  *     i: intent x                       remember the intent on the disk of n1
  *     l: lock x as i, l: release x as i repeat a step of that intent's attempt
@@ -17,7 +19,7 @@ import type { Ring } from '../../../src/core/ring.js';
 import type { Intent } from '../../../src/core/register/intent.js';
 import { decodeSlot, encodeSlot } from '../../../src/core/transaction/slot-codec.js';
 import { EMPTY_SLOT, SLOT_COUNT, slotKey, type Slot } from '../../../src/core/transaction/slot.js';
-import { transactionOf, type TransactionItem } from '../../../src/core/register/transaction.js';
+import { transactionOf, type TransactionAction, type TransactionItem } from '../../../src/core/register/transaction.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { ScenarioKeys } from './scenario-keys.js';
 import { after } from './scenario-parser.js';
@@ -41,11 +43,12 @@ export class ScenarioTransactions {
   writeOf(words: readonly string[]): { key: string; mutation: Mutation } | undefined {
     const [verb = '', name = ''] = words;
     if (verb === 'lock' || verb === 'release') return { key: this.keys.of(name), mutation: this.#step(verb, words) };
-    if (!['atomic', 'snapshot', 'set-slot'].includes(verb)) return undefined;
+    if (!['atomic', 'try', 'resolve', 'snapshot', 'set-slot'].includes(verb)) return undefined;
     const via = after('via', words) ?? 'n1';
     const key = this.#slotOn(after('slot', words) ?? via);
     if (verb === 'set-slot') return { key, mutation: this.#slotPut(via, key, words) };
-    return { key, mutation: transactionOf(verb === 'atomic' ? 'commit' : 'snapshot', this.#items(words)) };
+    const action = verb === 'atomic' ? 'commit' : (verb as TransactionAction);
+    return { key, mutation: transactionOf(action, this.#items(words)) };
   }
 
   rememberIntent(label: string, name: string): string {

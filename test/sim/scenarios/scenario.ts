@@ -11,6 +11,7 @@
  *     c: increment x -2 min 0 via n1         add to x; the outcome begins with the new value
  *     ... in session                         use the scenario's shared session
  *     ... op-id order                        add an idempotency key
+ *     ... user ada                           send the request as this user
  *     ... meanwhile                          run the next line in the same event loop iteration
  *     a again via n3                         resend operation `a`, optionally `within` another timeout
  *     a => waiting                           check the outcome of the latest attempt of `a`
@@ -41,6 +42,7 @@
  * After a request, the cluster runs until the reply arrives or `MOMENT_MS` passes, and then for another 10 ms.
  */
 import { makeOperation, readsState, type Expectation } from '../../../src/core/register/operation.js';
+import { ALL_RIGHTS } from '../../../src/core/permissions.js';
 import { isPolicy, formOf, type Policy } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
@@ -317,10 +319,13 @@ class Scenario {
     this.#asked.set(label, asked);
     const session = words.includes('session') ? this.#session : undefined;
     const execute = INTERNAL_VERBS.includes(words[0]!) ? 'executeInternal' : 'execute';
-    node[execute](session?.withSeenVersion(request) ?? request, (reply) => {
+    const user = after('user', words);
+    const who = user === undefined ? undefined : { name: user, grants: ALL_RIGHTS };
+    const onReply = (reply: Reply): void => {
       asked.reply = session?.recordReply(request, reply) ?? reply;
       if (reply.kind === 'keys') asked.said = describeListing(reply, node, this.#key);
-    });
+    };
+    node[execute](session?.withSeenVersion(request) ?? request, onReply, { client: '', connection: '', who });
     if (words.includes('meanwhile')) return this.#answerOf(asked);
     this.#run(MOMENT_MS, () => asked.reply !== undefined);
     this.#run(10);
