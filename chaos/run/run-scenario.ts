@@ -181,6 +181,11 @@ function withBankVerdicts(result: CheckResult, locks: Verdict, operations: reado
 /** Returns why a run proves nothing about behaviour under faults, or undefined. */
 export function runProblem(spans: readonly Span[], operations: readonly Operation[]): string | undefined {
   if (spans.every(({ title, problem }) => title === 'heal' || problem !== undefined)) return 'No fault took effect.';
+  return workloadProblem(operations);
+}
+
+/** Returns why the operations of a run prove nothing, with or without faults, or undefined. */
+export function workloadProblem(operations: readonly Operation[]): string | undefined {
   if (!operations.some(isAcknowledged)) return 'No write succeeded, so none could have been lost.';
   const finals = operations.filter(({ final }) => final);
   const isUnread = finals.length > 0 && finals.every(({ outcome }) => outcome !== 'ok');

@@ -1,37 +1,71 @@
-/** The single-node failures that `fulcrum chaos sdk` tests, written as scenario steps. */
-import { parseScenario } from '../scenario/parse.js';
-import type { Step } from '../scenario/scenario.js';
+/** The single-node failures that `fulcrum chaos sdk` tests. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ChaosCluster } from '../chaos-cluster.js';
+import { confirmed } from '../faults/fault.js';
+import { partition } from '../faults/partition.js';
 
 export interface Situation {
   readonly name: string;
   readonly about: string;
-  /** The steps for a run of {@link SITUATION_SECONDS}. */
-  readonly steps: readonly Step[];
+  /** Injects the fault, and rejects unless it is seen to take effect. The control run has none. */
+  readonly inject?: (cluster: ChaosCluster) => Promise<void>;
+  /** How long the clients keep running after `inject` has resolved. */
+  readonly seconds: number;
 }
 
-export const SITUATION_SECONDS = 12;
+export const ATTEMPT_TIMEOUT_MS = 400;
+/**
+ * Longer than the attempt timeout, so every attempt at the node fails. Shorter than SUSPECT_AFTER_MS, so the client's
+ * heartbeat still finds the node alive. Only a circuit breaker then stops a client from sending calls to the node.
+ */
+const SLOW_REPLY_MS = 700;
+const FLAPS = 2;
+const FLAP_PAUSE_MS = 500;
 
-const WRITTEN: readonly (readonly [name: string, about: string, steps: string])[] = [
-  ['healthy', 'no faults', 'at 12s heal'],
-  [
-    'slow node',
-    'n1 responds slowly to clients and peers',
-    'at 1s latency n1 * 250ms jitter 50ms\nat 1s latency n1 clients 250ms jitter 50ms',
-  ],
-  ['dead node', 'n1 keeps its connections open but never responds', 'at 1s pause n1'],
-  ['killed node', 'the process of n1 is killed', 'at 1s kill n1'],
-  [
-    'flapping',
-    'the link between clients and n1 repeatedly fails and recovers',
-    'from 1s to 12s every 2s for 1s partition clients | n1',
-  ],
-  ['one-way', 'n1 receives client requests, but its responses are dropped', 'at 1s partition n1 > clients'],
-  ['cut off', 'n1 is reachable by clients but not by its peers', 'at 1s partition n1 | n2 n3'],
+export const SLOW_NODE: Situation = {
+  name: 'slow node',
+  about: `n1's replies reach clients ${SLOW_REPLY_MS} ms late`,
+  inject: (cluster) => cluster.latency('n1', 'clients', SLOW_REPLY_MS),
+  seconds: 6,
+};
+
+/** The killed node is last, so that no later run has to wait for its restart. */
+export const SITUATIONS: readonly Situation[] = [
+  { name: 'healthy', about: 'no faults', seconds: 2 },
+  SLOW_NODE,
+  {
+    name: 'dead node',
+    about: 'n1 keeps its connections open but never responds',
+    inject: (cluster) => cluster.pause('n1'),
+    seconds: 3,
+  },
+  {
+    name: 'flapping',
+    about: 'the link between clients and n1 repeatedly fails and recovers',
+    inject: flap,
+    seconds: 0,
+  },
+  {
+    name: 'one-way',
+    about: 'n1 receives client requests, but its responses are dropped',
+    inject: (cluster) => cluster.partition('n1 > clients'),
+    seconds: 2,
+  },
+  {
+    name: 'cut off',
+    about: 'n1 is reachable by clients but not by its peers',
+    inject: (cluster) => cluster.partition('n1 | n2 n3'),
+    seconds: 2,
+  },
+  { name: 'killed node', about: 'the process of n1 is killed', inject: (cluster) => cluster.kill('n1'), seconds: 2 },
 ];
 
-export function situations(): Situation[] {
-  return WRITTEN.map(([name, about, steps]) => {
-    const text = `title ${name}\nworkload register\nseconds ${SITUATION_SECONDS}\n${steps}`;
-    return { name, about, steps: parseScenario(name, text).steps };
-  });
+async function flap(cluster: ChaosCluster): Promise<void> {
+  for (let flaps = 0; flaps < FLAPS; flaps += 1) {
+    const cut = partition(cluster, 'clients | n1');
+    await confirmed(cut);
+    await sleep(FLAP_PAUSE_MS);
+    await cut.heal();
+    await sleep(FLAP_PAUSE_MS);
+  }
 }

@@ -11,6 +11,7 @@ import { ACTION_USAGES } from '../../../chaos/scenario/actions.js';
 import { stretched, type Scenario } from '../../../chaos/scenario/scenario.js';
 import { findScenario, shippedScenarios } from '../../../chaos/scenario/load.js';
 import { CALL_TIMEOUT_MS, compareClients, type Side } from '../../../chaos/sdk/compare.js';
+import { ATTEMPT_TIMEOUT_MS, SLOW_NODE } from '../../../chaos/sdk/node-failure-cases.js';
 import type { Policy } from '../../core/policy.js';
 import { addJson, parsePolicy, wholeNumber } from '../arguments.js';
 import { example, perform } from '../program.js';
@@ -212,29 +213,40 @@ async function compareSdk(options: { readonly seed?: number | undefined }, outpu
     onSituation: ({ name, about }) => output.note(output.noteStyle.dim(`  ${name}: ${about} …`)),
   });
   const problems = [...broken, ...undecided];
-  const head = ['situation', 'breakers, hedging', 'calls', 'success', 'p50', 'p99', 'retries', 'hedges', 'opened'];
+  const head = ['situation', 'client', 'calls', 'success', 'on time', 'p50', 'p99', 'retries', 'hedges', 'opened'];
   output.result(
-    { callTimeoutMs: CALL_TIMEOUT_MS, sides, broken, undecided },
+    { callTimeoutMs: CALL_TIMEOUT_MS, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS, sides, broken, undecided },
     textTable(head, sides.map(rowOf), output.style),
-    `  success: answered within ${CALL_TIMEOUT_MS} ms. Reads and writes at QUORUM through both clients at the same time.`,
+    '  Each client adds one feature to the row above. All three read and write the same keys at QUORUM, concurrently.',
+    `  success: answered within ${CALL_TIMEOUT_MS} ms. on time: within the attempt timeout of ${ATTEMPT_TIMEOUT_MS} ms.`,
+    breakerSummary(sides),
     problems.length === 0 ? output.style.good('  All guarantees held.') : output.style.bad(problems.join('\n')),
   );
   if (broken.length > 0) return EXIT.notFound;
   return undecided.length > 0 ? EXIT.failed : EXIT.done;
 }
 
-function rowOf({
-  situation,
-  resilience,
-  calls,
-  success,
-  p50Ms,
-  p99Ms,
-  retries,
-  hedges,
-  breakersOpened,
-}: Side): string[] {
-  const percent = `${(success * 100).toFixed(1)} %`;
-  const latency = [p50Ms, p99Ms].map((ms) => `${ms.toFixed(ms < 10 ? 1 : 0)} ms`);
-  return [situation, resilience, String(calls), percent, ...latency, ...[retries, hedges, breakersOpened].map(String)];
+const CLIENT_LABELS: Readonly<Record<Side['resilience'], string>> = {
+  off: 'retries',
+  breakers: '+ breakers',
+  on: '+ hedging',
+};
+
+const percent = (share: number): string => `${(share * 100).toFixed(1)} %`;
+
+function rowOf(side: Side): string[] {
+  return [
+    side.situation,
+    CLIENT_LABELS[side.resilience],
+    String(side.calls),
+    ...[side.success, side.onTime].map(percent),
+    ...[side.p50Ms, side.p99Ms].map((ms) => `${ms.toFixed(ms < 10 ? 1 : 0)} ms`),
+    ...[side.retries, side.hedges, side.breakersOpened].map(String),
+  ];
+}
+
+function breakerSummary(sides: readonly Side[]): string {
+  const onTime = (resilience: Side['resilience']): string =>
+    percent(sides.find((side) => side.situation === SLOW_NODE.name && side.resilience === resilience)!.onTime);
+  return `  With a slow node, ${onTime('off')} of calls were on time without circuit breakers, and ${onTime('breakers')} with them.`;
 }
