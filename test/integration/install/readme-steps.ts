@@ -1,0 +1,175 @@
+/**
+ * How to run each command of the README, and what it must print. A step runs its command as written. It may append
+ * options, but only to choose free ports or to shorten a long run.
+ */
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ExecutionContext } from 'ava';
+import { randomFreePorts } from '../../../cluster/processes/ports.js';
+import { savedAs } from '../../docs/readme.js';
+import { EXAMPLE_OUTPUTS } from '../cli/example-outputs.js';
+import { ownPorts } from '../cli/run-cli.js';
+import { Terminal } from './terminal.js';
+
+/** The reader's terminals, all in the clone. The first and the third run the clusters. */
+export type Reader = Readonly<Record<'first' | 'second' | 'third', Terminal>>;
+
+type Step = (t: ExecutionContext, command: string, reader: Reader) => Promise<void>;
+
+const HELLO_OUTPUT = /^user\/1 \{ name: 'Ada L\.' \}\n\{[^]*guarantee: 'linearizable'/;
+
+export const STEPS: ReadonlyMap<string, Step> = new Map<string, Step>([
+  [
+    'npm start',
+    async (t, command, { first }) => {
+      const output = await startCluster(t, first, `${command} --`);
+      t.regex(output, /installing dependencies[^]*building[^]*n1 [^]*n2 [^]*n3 /);
+    },
+  ],
+  ['npx fulcrum put greeting hello --level QUORUM', prints(/linearizable/)],
+  ['npx fulcrum get greeting --level ONE', prints(/hello/)],
+  ['npx fulcrum status', prints(/PC\/EC/, /n1 [^]*n2 [^]*n3 /)],
+  // One file only. CI runs the whole quick suite itself.
+  ['npm test', shortened('-- test/core/register/ballot.test.ts', prints(/^[1-9]\d* passed, 0 failed$/m))],
+  ['npx fulcrum console', serves('--port 0', /Console for \S+: (http\S+)\n/, '', /<title>/)],
+  ['npx fulcrum inspect greeting', prints(/n1 .*hello.*\n.*n2 .*hello.*\n.*n3 .*hello/)],
+  ['node hello.mjs', withFile('hello.mjs', prints(HELLO_OUTPUT))],
+  ['npm install PATH/TO/fulcrum', installsInOwnProject],
+  ['npm run example shop', example('shop')],
+  ['node --test partition.test.mjs', withFile('partition.test.mjs', prints(/ pass 1$/m))],
+  ['npx fulcrum chaos partition "n1 | n2 n3"', prints(/n1 > n2 +cut/)],
+  [
+    'npx fulcrum chaos heal',
+    async (t, command, { second }) => {
+      t.regex(await second.run(command), /is healed.*4 network faults removed/);
+      t.regex(await second.run('npx fulcrum get greeting --level ALL'), /hello/);
+    },
+  ],
+  ['npx fulcrum chaos run split-brain', shortened('--policy PC/EC --seconds 8', prints(/Verdict: valid/))],
+  [
+    'npm start -- --direct',
+    async (t, command, { first, second }) => {
+      await first.interrupt();
+      await startCluster(t, first, command);
+      t.regex(await second.run('npx fulcrum get greeting'), /hello/, 'the data is kept');
+    },
+  ],
+  [
+    'npm start -- --zones eu,us,ap --folder .fulcrum-zones',
+    async (t, command, { third }) => {
+      t.regex(await startCluster(t, third, command), / eu [^]* us [^]* ap /);
+    },
+  ],
+  [
+    'export FULCRUM_CLUSTER=.fulcrum-zones',
+    async (t, command, { second }) => {
+      await second.source(command);
+      t.regex(await second.run('npx fulcrum status'), / eu [^]* us [^]* ap /);
+    },
+  ],
+  [
+    'npm run bench -- --peers',
+    // Redis stands in for etcd, which would have to be built with Go in the clone. test/bench runs every store.
+    shortened(
+      '--stores fulcrum,redis --only page --concurrency 4 --keys 120 --seconds 0.1 --rounds 1 --warmup 0',
+      prints(/^\| Page of 50 items +\| +4 \| +[1-9]/m),
+    ),
+  ],
+  ['npm run example rate-limited-api', example('rate-limited-api')],
+  ['npm run bench -- --paging', prints(/cursor: of \d+ unmodified keys, 0 repeated, 0 skipped/)],
+  ['fulcrum balance', withNpx(runsUntilInterrupted('--port 0', /ready[^]*Ctrl-C stops/))],
+  ['npm run bench -- --balancing', shortened('--seconds 0.2 --keys 50', prints(/^\| L4 /m, /^\| L7, n3 paused /m))],
+  ['npx fulcrum chaos sdk', showsBenefitOfBreakers],
+  ['npx fulcrum tour', prints(/^1 {2}\w/m, /^6 {2}\w/m, /See it live/)],
+  ['npx fulcrum top', runsUntilInterrupted('', /policy PC\/EC[^]*Consistency levels/)],
+  ['npm run example order-intake', example('order-intake')],
+  ['fulcrum gateway', withNpx(serves('--port 0', /gateway at (\S+) for/, '/', /<title>/))],
+  ['npm run bench -- --edge', shortened('--seconds 0.1 --keys 50', prints(/^\| given \| 100 \|/m))],
+]);
+
+/** The command exits with 0 in the second terminal, and its output matches every pattern. */
+function prints(...patterns: readonly RegExp[]): Step {
+  return async (t, command, { second }) => {
+    const output = await second.run(command);
+    for (const pattern of patterns) t.regex(output, pattern);
+  };
+}
+
+function example(name: string): Step {
+  return prints(...EXAMPLE_OUTPUTS[name]!);
+}
+
+function shortened(options: string, step: Step): Step {
+  return (t, command, reader) => step(t, `${command} ${options}`, reader);
+}
+
+/** For a command that the README names as a feature, without the `npx` that a clone needs. */
+function withNpx(step: Step): Step {
+  return (t, command, reader) => step(t, `npx ${command}`, reader);
+}
+
+function withFile(name: string, step: Step): Step {
+  return async (t, command, reader) => {
+    await writeFile(join(reader.second.folder, name), savedAs(name));
+    await step(t, command, reader);
+  };
+}
+
+function runsUntilInterrupted(options: string, pattern: RegExp): Step {
+  return async (t, command, { second }) => {
+    t.teardown(() => second.interrupt());
+    await t.notThrowsAsync(second.start(`${command} ${options}`).prints(pattern));
+  };
+}
+
+/** The command prints a URL, the first group of `announcement`, below which `path` has the expected content. */
+function serves(options: string, announcement: RegExp, path: string, content: RegExp): Step {
+  return async (t, command, { second }) => {
+    t.teardown(() => second.interrupt());
+    const [, url] = await second.start(`${command} ${options}`).prints(announcement);
+    t.regex(await pageAt(`${url}${path}`), content);
+  };
+}
+
+async function pageAt(url: string): Promise<string> {
+  const response = await fetch(url);
+  if (!response.ok) throw new Error(`${url} answered with ${response.status}`);
+  return response.text();
+}
+
+/** Starts a cluster on free ports, checks that its console answers, and returns the command's output. */
+async function startCluster(t: ExecutionContext, terminal: Terminal, command: string): Promise<string> {
+  const ports = [...(await ownPorts()), '--console-port', ...(await randomFreePorts(1))];
+  const job = terminal.start(`${command} ${ports.join(' ')}`);
+  const [, url] = await job.prints(/Console +(http\S+)[^]*Ctrl-C/);
+  t.regex(await pageAt(url!), /<title>/);
+  return job.output;
+}
+
+async function installsInOwnProject(t: ExecutionContext, command: string, { second }: Reader): Promise<void> {
+  const project = new Terminal(join(second.folder, '..', 'project'), second.env);
+  t.teardown(() => project.interrupt());
+  await mkdir(project.folder);
+  await writeFile(join(project.folder, 'package.json'), '{}');
+  await writeFile(join(project.folder, 'hello.mjs'), savedAs('hello.mjs'));
+  await project.run(command.replace('PATH/TO', '..'));
+  t.regex(await project.run('FULCRUM_CLUSTER=../fulcrum/.fulcrum node hello.mjs'), HELLO_OUTPUT);
+}
+
+async function showsBenefitOfBreakers(t: ExecutionContext, command: string, { second }: Reader): Promise<void> {
+  const output = await second.run(command);
+  t.regex(output, /All guarantees held/);
+  const slowNodeRow = (client: string): Readonly<Record<string, number>> => {
+    const rows = output.split('\n').map((line) => line.trim().split(/ {2,}/));
+    const head = rows.find(([first]) => first === 'situation')!;
+    const row = rows.find(([situation, name]) => situation === 'slow node' && name === client)!;
+    return Object.fromEntries(head.map((column, index) => [column, Number.parseFloat(row[index]!)]));
+  };
+  const [without, withBreakers] = [slowNodeRow('retries'), slowNodeRow('+ breakers')];
+  t.like(without, { opened: 0, hedges: 0 }, output);
+  t.like(withBreakers, { hedges: 0 }, output);
+  t.true(withBreakers.opened! > 0, output);
+  // Without breakers, every call for a key of the slow node times out there first. With them, only the calls before
+  // the breaker opens and its probes do.
+  t.true(withBreakers['on time']! > without['on time']!, output);
+}
