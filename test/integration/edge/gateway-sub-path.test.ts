@@ -1,16 +1,72 @@
 /** The gateway's links behind nginx, configured as in docs/gateway.md. */
-import { readFile } from 'node:fs/promises';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { NGINX } from '../connections/nginx.js';
-import { sharedCluster } from '../shared-cluster.js';
+import { AWKWARD_KEYS, documentedBlock, withAddresses } from '../documented-proxies.js';
+import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { startGatewayProcess } from './gateway-process.js';
 import { startHttpProxy } from './http-proxy.js';
 
-(NGINX === undefined ? test.skip : test)('Location, Link and the status page work under a sub-path', async (t) => {
-  const gateway = await startGatewayProcess(t, await sharedCluster());
-  const manual = await readFile(new URL('../../../../docs/gateway.md', import.meta.url), 'utf8');
-  const location = /location \/store\/ \{[^}]+\}/.exec(manual)![0].replace('http://127.0.0.1:8080', gateway.url);
-  const base = `${await startHttpProxy(t, gateway.url, location)}/store/`;
+const withNginx = NGINX === undefined ? test.serial.skip : test.serial;
+
+/** Starts a gateway behind the documented block, and returns the URL of the sub-path. */
+async function proxied(t: ExecutionContext): Promise<string> {
+  const { url } = await startGatewayProcess(t, await sharedCluster());
+  const block = withAddresses(await documentedBlock('gateway.md', 'nginx'), { 'http://127.0.0.1:7700': url });
+  return `${await startHttpProxy(t, url, block)}/store/`;
+}
+
+withNginx('awkward keys reach the gateway unchanged', async (t) => {
+  const base = await proxied(t);
+  const db = await clientOf(t, await sharedCluster());
+  await db.put('config', 'keep');
+  for (const key of AWKWARD_KEYS) {
+    const url = `${base}kv/${encodeURIComponent(key)}`;
+    t.like(await (await fetch(url, { method: 'PUT', body: key })).json(), { key });
+    t.is(await (await fetch(`${url}?level=QUORUM`)).json(), key);
+    t.true((await fetch(url, { method: 'DELETE' })).ok);
+    t.false((await db.get(key)).found);
+  }
+  t.is((await db.get('config')).value, 'keep');
+});
+
+withNginx(
+  'a page of the proxy’s origin can write a value of the maximum size, and another origin cannot',
+  async (t) => {
+    const base = await proxied(t);
+    const body = JSON.stringify({ $bytes: Buffer.alloc(1024 * 1024).toString('base64') });
+    const put = (origin: string): Promise<Response> =>
+      fetch(`${base}kv/origin`, { method: 'PUT', body, headers: { origin, 'content-type': 'application/json' } });
+    t.true((await put(new URL(base).origin)).ok);
+    t.is((await fetch(`${base}kv/origin`, { method: 'DELETE', headers: { origin: 'http://a.example' } })).status, 403);
+  },
+);
+
+withNginx('Location and Link work for long prefixes and dot segments', async (t) => {
+  const base = await proxied(t);
+  for (const prefix of ['文'.repeat(320), 'dots/..', 'dots/./a']) {
+    const url = `${base}kv/${encodeURIComponent(prefix)}/`;
+    for (const body of ['a', 'b']) {
+      const { headers } = await fetch(url, { method: 'POST', body });
+      t.is(await (await fetch(new URL(headers.get('location')!, base))).json(), body);
+    }
+    const { headers } = await fetch(`${url}?limit=1`);
+    const next = await fetch(new URL(/<(.+)>/.exec(headers.get('link')!)![1]!, base));
+    t.is(((await next.json()) as { items: unknown[] }).items.length, 1);
+  }
+});
+
+withNginx('an event stream passes through the sub-path', async (t) => {
+  const base = await proxied(t);
+  const stream = await fetch(`${base}kv/events/?watch`);
+  await fetch(`${base}kv/events/1`, { method: 'PUT', body: 'hello' });
+  let text = '';
+  for await (const chunk of stream.body!.pipeThrough(new TextDecoderStream()))
+    if ((text += chunk).includes('hello')) break;
+  t.regex(text, /"key":"events\/1"/);
+});
+
+withNginx('Location, Link and the status page work under a sub-path', async (t) => {
+  const base = await proxied(t);
   const follow = (target: string, init?: RequestInit): Promise<Response> => {
     const { href } = new URL(target, base);
     t.true(href.startsWith(base), href);
@@ -31,7 +87,7 @@ import { startHttpProxy } from './http-proxy.js';
     t.true((await follow(href!)).ok);
 });
 
-test('a forwarded prefix is used only if it is a path', async (t) => {
+test.serial('a forwarded prefix is used only if it is a path', async (t) => {
   const { url } = await startGatewayProcess(t, await sharedCluster());
   const ignored = ['', '/', '//a.example', '/\\a.example', 'https://a.example', '/a>', '/a?b'].map((text) => [
     text,
