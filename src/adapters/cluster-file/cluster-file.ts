@@ -4,6 +4,7 @@ import { mkdir, realpath } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { NodeTopology, Topology } from '../../core/cluster-file/topology.js';
 import { formatTopology, parseClusterFile } from './cluster-json.js';
+import { escapeControls } from '../../core/control-characters.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import { writeFileAtomic } from '../disk/private-files.js';
 import { decodeText, readText } from '../disk/text-files.js';
@@ -37,7 +38,7 @@ const warned = new Set<string>();
 function warnOnce(warning: string): void {
   if (warned.has(warning)) return;
   warned.add(warning);
-  process.emitWarning(warning, { code: 'FULCRUM_UNKNOWN_FIELD' });
+  process.emitWarning(escapeControls(warning), { code: 'FULCRUM_UNKNOWN_FIELD' });
 }
 
 /** Rereads the cluster file. Returns the previous topology if the file is unreadable or invalid. */

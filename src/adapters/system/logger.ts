@@ -1,6 +1,7 @@
 import { pino } from 'pino';
 import type { Log } from '../../ports/log.js';
 import { chmodSync, copyFileSync, fstatSync, ftruncateSync, statSync, writeSync } from 'node:fs';
+import { escapeControls } from '../../core/control-characters.js';
 import { LOG_BYTES_MAX } from '../../core/defaults.js';
 
 const STDERR = 2;
@@ -24,7 +25,9 @@ export function createLogger(options: LoggerOptions): Log {
   const main = pino.destination({ dest: descriptor, sync: true });
   const copy = options.copyTo === undefined || isSameFile(options.copyTo, descriptor) ? undefined : options.copyTo;
   const destination = {
-    write: (line: string): void => {
+    write: (json: string): void => {
+      // JSON leaves C1 and bidirectional controls as they are, and logs are read on terminals.
+      const line = escapeControls(json);
       if (copy !== undefined) writeCopy(copy, line);
       main.write(line);
     },

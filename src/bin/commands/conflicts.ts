@@ -5,7 +5,7 @@ import { addNodes, wholeNumber, type NodesOptions } from '../arguments.js';
 import { withAdmin } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
-import { truncateLine } from '../terminal/terminal-text.js';
+import { shownKey, truncateLine } from '../terminal/terminal-text.js';
 import { textTable } from '../terminal/text-table.js';
 
 interface ConflictsOptions extends NodesOptions {
@@ -40,7 +40,7 @@ async function listConflicts(options: ConflictsOptions, output: Output): Promise
 function linesOf({ conflicts, more }: ConflictLedger, { style }: Output): string[] {
   if (conflicts.length === 0) return ['No acknowledged write was discarded in the last 7 days.'];
   const rows = conflicts.map((conflict) => [
-    truncateLine(conflict.key, SHOWN_CHARACTERS),
+    truncateLine(shownKey(conflict.key), SHOWN_CHARACTERS),
     describeSide(conflict.discarded),
     describeSide(conflict.winner),
     conflict.certain ? style.bad('certain') : 'possible',

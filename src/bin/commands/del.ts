@@ -4,6 +4,7 @@ import { withClient } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { showWritten } from '../terminal/receipt-line.js';
+import { shownKey } from '../terminal/terminal-text.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { DelPrefixFlags } from './del-prefix.js';
 
@@ -58,5 +59,6 @@ async function delKey(key: string, options: DelOptions, output: Output): Promise
   const deleted = await withClient(options, (client) =>
     client.delete(key, { level, opId, ...(expect !== undefined && { expect }) }),
   );
-  showWritten(key, deleted, deleted.existed === false ? `${key} had no value` : `deleted ${key}`, output);
+  const shown = shownKey(key);
+  showWritten(key, deleted, deleted.existed === false ? `${shown} had no value` : `deleted ${shown}`, output);
 }

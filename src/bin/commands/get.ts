@@ -7,8 +7,9 @@ import { withClient } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output } from '../terminal/output.js';
+import { print } from '../terminal/printable.js';
 import { receiptLine } from '../terminal/receipt-line.js';
-import { shownValue } from '../terminal/terminal-text.js';
+import { shownKey, shownValue } from '../terminal/terminal-text.js';
 
 export function setup(command: Command): void {
   addClientZone(addClient(command.argument('<key>')))
@@ -32,12 +33,12 @@ function printValue({ key, found, value, version, receipt }: GetResult, output: 
     const shown = found ? toJson(value) : null;
     return output.result({ key, found, value: shown, version: version ?? null, receipt });
   }
-  if (!found) return output.note(`${key} has no value`);
+  if (!found) return output.note(`${shownKey(key)} has no value`);
   const content =
     value instanceof Uint8Array || typeof value === 'string' ? value : `${JSON.stringify(toJson(value))}\n`;
   if (!process.stdout.isTTY) return void process.stdout.write(content);
   const { text, note } = shownValue(content);
-  process.stdout.write(text);
+  print(process.stdout, text);
   if (note !== undefined) output.note(note);
   output.note(output.noteStyle.dim(receiptLine(receipt)));
 }

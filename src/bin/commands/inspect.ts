@@ -66,7 +66,5 @@ function rowOf({ node, isLearner, state, copy }: Replica, style: Style): string[
 function valueText(copy: Replica['copy']): string {
   if (copy === undefined) return '-';
   if (copy?.content !== 'value') return `(${copy?.content ?? 'absent'})`;
-  // JSON leaves the C1 control characters unescaped, and some terminals act on them.
-  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return truncateLine(JSON.stringify(toJson(copy.value)).replaceAll(/\p{Cc}/gu, escaped), VALUE_COLUMNS);
+  return truncateLine(JSON.stringify(toJson(copy.value)), VALUE_COLUMNS);
 }

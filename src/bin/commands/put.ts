@@ -8,6 +8,7 @@ import { withClient } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { showWritten } from '../terminal/receipt-line.js';
+import { shownKey } from '../terminal/terminal-text.js';
 
 interface PutOptions extends ClientFlags {
   readonly jsonValue?: boolean | undefined;
@@ -59,7 +60,7 @@ async function put(key: string, text: string | undefined, options: PutOptions, o
       ? client.put(key, value, { level, ttlMs, opId })
       : client.compareAndSet(key, value, { level, ttlMs, opId, expect }),
   );
-  showWritten(key, stored, `stored ${key}`, output);
+  showWritten(key, stored, `stored ${shownKey(key)}`, output);
 }
 
 /** Returns the value to store: the argument as text, or a file or stdin as bytes. `jsonValue` parses it as JSON. */

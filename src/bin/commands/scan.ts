@@ -8,7 +8,8 @@ import { withClient } from '../cluster/with-connection.js';
 import { formatLine } from '../ndjson.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
-import { truncateLine } from '../terminal/terminal-text.js';
+import { printable } from '../terminal/printable.js';
+import { shownKey, truncateLine } from '../terminal/terminal-text.js';
 import { addRange, prefixOf, type RangeFlags } from '../range-arguments.js';
 
 /** Upper bound for `--limit`, because all items are buffered in memory before printing. */
@@ -66,7 +67,7 @@ async function scan(prefix: string | undefined, flags: ScanOptions, output: Outp
     output.result({ ...shown, pagination: { ...pagination, nextCursor: pagination.nextCursor ?? null } });
     return;
   }
-  const text = (options.keysOnly === true ? keys.map((key) => `${key}\n`) : linesOf(items)).join('');
+  const text = (options.keysOnly === true ? keys.map(keyLine) : linesOf(items)).join('');
   if (!process.stdout.write(text)) await once(process.stdout, 'drain');
   const { nextCursor, level } = pagination;
   const count = `${keys.length} ${keys.length === 1 ? 'item' : 'items'} at ${level}`;
@@ -77,9 +78,14 @@ function documentOf(item: ScanItem): object {
   return { ...item, value: toJson(item.value) };
 }
 
+/** A script gets the exact key, unless the key would span several lines. */
+function keyLine(key: string): string {
+  return `${process.stdout.isTTY || /[\n\r]/.test(key) ? shownKey(key) : key}\n`;
+}
+
 /** Formats one line per item. On a terminal, lines are truncated to its width. */
 function linesOf(items: readonly ScanItem[]): string[] {
-  const lines = items.map((item) => formatLine(item));
+  const lines = items.map((item) => printable(formatLine(item)));
   const { isTTY, columns } = process.stdout;
   return isTTY ? lines.map((line) => `${truncateLine(line.trimEnd(), columns || COLUMNS)}\n`) : lines;
 }

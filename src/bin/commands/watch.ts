@@ -8,6 +8,7 @@ import { formatLine } from '../ndjson.js';
 import { example, perform } from '../program.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
+import { print } from '../terminal/printable.js';
 
 interface WatchCommandOptions extends ClientFlags {
   readonly key?: string | undefined;
@@ -44,7 +45,7 @@ async function watch(prefix: string | undefined, options: WatchCommandOptions, o
     output.note(`Watching ${key === undefined ? range : `the key ${JSON.stringify(key)}`}; Ctrl-C ends it`);
     for await (const change of watched) {
       last = change.cursor;
-      if (!process.stdout.write(lineOf(change, output))) await once(process.stdout, 'drain');
+      if (!print(process.stdout, lineOf(change, output))) await once(process.stdout, 'drain');
     }
   });
   if (last !== undefined) output.note(`Continue with --cursor ${last}`);

@@ -5,6 +5,7 @@ import { LiveRates, type Rates } from '../../../chaos/run/live-rates.js';
 import type { RunPhase, RunWatcher } from '../../../chaos/run/run-scenario.js';
 import type { Span } from '../../../chaos/run/step-player.js';
 import type { Output } from './output.js';
+import { printable } from './printable.js';
 
 const BAR_PERIOD_MS = 500;
 const LINE_PERIOD_MS = 5_000;
@@ -66,7 +67,7 @@ export class ChaosProgress implements RunWatcher {
       clock: this.#clock(),
       seconds: this.seconds,
       rates: ratesText(rates.take()),
-      faults: this.output.noteStyle.bad([...this.#faults].join(', ')),
+      faults: printable(this.output.noteStyle.bad([...this.#faults].join(', '))),
     });
     bar.start(this.seconds, 0, payload());
     this.#bar = bar;

@@ -1,4 +1,5 @@
 import { createInterface } from 'node:readline';
+import { print } from './printable.js';
 
 /** Whether a user can see a question and answer it. */
 export function canConfirm(): boolean {
@@ -7,7 +8,7 @@ export function canConfirm(): boolean {
 
 /** Asks on standard error. Any answer but "y" or "yes" means no, and so does the end of the input. */
 export async function confirm(question: string): Promise<boolean> {
-  process.stderr.write(`${question} [y/N] `);
+  print(process.stderr, `${question} [y/N] `);
   const lines = createInterface({ input: process.stdin });
   const answer = await new Promise<string>((resolve) => lines.once('line', resolve).once('close', () => resolve('')));
   lines.close();

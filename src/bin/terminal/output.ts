@@ -1,6 +1,6 @@
-import { styleText } from 'node:util';
 import { FulcrumError, messageOf, type ErrorDetails } from '../../core/errors.js';
 import { exposureWarning } from '../../core/insecure-bind.js';
+import { print, styled } from './printable.js';
 
 export type Paint = (text: string) => string;
 
@@ -21,24 +21,24 @@ export class Output {
 
   /** Prints the final result: `document` with --json, otherwise `lines`. */
   result(document: unknown, ...lines: readonly string[]): void {
-    if (this.json) process.stdout.write(`${JSON.stringify(document, null, process.stdout.isTTY ? 2 : undefined)}\n`);
-    else if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
+    if (this.json) print(process.stdout, `${JSON.stringify(document, null, process.stdout.isTTY ? 2 : undefined)}\n`);
+    else if (lines.length > 0) print(process.stdout, `${lines.join('\n')}\n`);
   }
 
   /** Prints human-readable lines ahead of a command's final result. Prints nothing with --json. */
   lines(...lines: readonly string[]): void {
-    if (!this.json && lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
+    if (!this.json && lines.length > 0) print(process.stdout, `${lines.join('\n')}\n`);
   }
 
   /** Prints one event of a stream: a line of JSON with --json, otherwise `lines`. */
   event(document: object, ...lines: readonly string[]): void {
-    if (this.json) process.stdout.write(`${JSON.stringify(document)}\n`);
+    if (this.json) print(process.stdout, `${JSON.stringify(document)}\n`);
     else this.lines(...lines);
   }
 
   /** Prints a message on standard error, which keeps it out of piped output. */
   note(line: string): void {
-    process.stderr.write(`${line}\n`);
+    print(process.stderr, `${line}\n`);
   }
 
   /** Prints a warning on standard error. */
@@ -58,13 +58,11 @@ export class Output {
   }
 }
 
-type Format = Parameters<typeof styleText>[0];
-
 /** Uses colours only on a capable terminal, and honours NO_COLOR (https://no-color.org). */
 function styleFor(stream: NodeJS.WriteStream): Style {
   const wanted = stream.isTTY && !process.env.NO_COLOR && process.env.TERM !== 'dumb';
-  const as = (format: Format) => (wanted ? (text: string) => styleText(format, text) : (text: string) => text);
-  return { bold: as('bold'), dim: as('dim'), good: as('green'), warning: as('yellow'), bad: as('red') };
+  const as = (on: number, off: number) => (text: string) => (wanted ? styled(text, on, off) : text);
+  return { bold: as(1, 22), dim: as(2, 22), good: as(32, 39), warning: as(33, 39), bad: as(31, 39) };
 }
 
 function detailsOf(error: unknown): ErrorDetails | { code: string; message: string; definite: boolean } {

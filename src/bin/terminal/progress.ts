@@ -1,4 +1,5 @@
 import cliProgress from 'cli-progress';
+import { printable } from './printable.js';
 
 /** A progress bar on standard error. It is silent if standard error is not a terminal. */
 export interface Progress {
@@ -18,7 +19,7 @@ export function startProgress(title: string, total: number | undefined, unit: st
       ? `${title}  {shown} ${unit}`
       : `${title} {bar} {percentage}%  {shown} of {shownTotal} ${unit}  {eta_formatted} left`;
   const bar = new cliProgress.SingleBar(
-    { format, stream: process.stderr, hideCursor: true, clearOnComplete: true, etaBuffer: 50 },
+    { format: printable(format), stream: process.stderr, hideCursor: true, clearOnComplete: true, etaBuffer: 50 },
     cliProgress.Presets.shades_classic,
   );
   const shown = (amount: number): string => (scale === 1 ? String(amount) : (amount / scale).toFixed(1));

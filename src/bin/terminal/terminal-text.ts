@@ -1,10 +1,17 @@
-/** Makes stored values safe to print on a terminal. Piped output bypasses this module. */
+/** Formats keys and values for a reader at a terminal. */
+import { escapeControls, hasControls } from '../../core/control-characters.js';
 
 /** Maximum number of characters of a value to print: a few screens. */
 const CHARACTERS_MAX = 20_000;
 
-/** Truncates a line to `columns`, ending it with an ellipsis if it was too long. */
-export function truncateLine(line: string, columns: number): string {
+/** Returns a key as it is, or as a JSON string if it has control characters or could be mistaken for one. */
+export function shownKey(key: string): string {
+  return hasControls(key) || key.startsWith('"') ? escapeControls(JSON.stringify(key)) : key;
+}
+
+/** Escapes a line and truncates it to `columns`, ending it with an ellipsis if it was too long. */
+export function truncateLine(text: string, columns: number): string {
+  const line = escapeControls(text.slice(0, columns + 1));
   return line.length <= columns ? line : `${wellFormed(line.slice(0, columns - 1))}…`;
 }
 

@@ -1,6 +1,7 @@
 import { relative } from 'node:path';
 import Table from 'cli-table3';
 import type { Style } from './output.js';
+import { cellText } from './printable.js';
 
 /** Formats a borderless table with aligned columns. */
 export function textTable(head: readonly string[], rows: readonly (readonly string[])[], style: Style): string {
@@ -11,7 +12,7 @@ export function textTable(head: readonly string[], rows: readonly (readonly stri
     chars: { ...chars, middle: '   ' },
     style: { 'padding-left': 0, 'padding-right': 0, head: [], border: [] },
   });
-  table.push(head.map(style.dim), ...rows.map((row) => [...row]));
+  table.push(...[head.map(style.dim), ...rows].map((row) => row.map(cellText)));
   return table
     .toString()
     .split('\n')

@@ -1,3 +1,5 @@
+import { print } from './printable.js';
+
 /** A shorter wait needs no explanation. */
 const QUIET_MS = 3_000;
 
@@ -20,6 +22,6 @@ export function waitNotice(): (reason: string) => void {
       process.stderr.cursorTo(0);
       process.stderr.clearLine(0);
     }
-    process.stderr.write(`${reason}\n`);
+    print(process.stderr, `${reason}\n`);
   };
 }

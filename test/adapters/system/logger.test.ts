@@ -28,6 +28,16 @@ test('an oversized log file is rotated without losing lines', async (t) => {
   t.is((await stat(`${file}.1`)).mode & 0o777, 0o600);
 });
 
+test('a log line escapes the control characters that JSON allows', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'fulcrum-log-'));
+  t.teardown(() => rm(folder, { recursive: true, force: true }));
+  const file = join(folder, 'node.log');
+  const descriptor = openSync(file, 'a');
+  t.teardown(() => closeSync(descriptor));
+  createLogger({ fields: {}, descriptor }).info({ key: '\u009b\u202e' }, 'a line');
+  t.regex(await readFile(file, 'utf8'), /"key":"\\u009b\\u202e".*\}\n$/);
+});
+
 test('the log is not rotated if the descriptor refers to a different file', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-log-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));

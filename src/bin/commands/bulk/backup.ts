@@ -49,6 +49,11 @@ export function setup(command: Command): void {
 
 async function backup(folder: string, options: BackupOptions, output: Output): Promise<ExitCode> {
   if (options.verify === true) return verify(folder, output);
+  if (folder === '-' && process.stdout.isTTY) {
+    throw invalidArgument(
+      'A backup is binary data, and standard output is a terminal. No backup was taken. Redirect the output, or name a folder.',
+    );
+  }
   const since = performance.now();
   const { manifest, written } = await withClient(
     options,

@@ -12,6 +12,7 @@ import { waitForStopSignal } from '../../stop-signals.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
+import { shownKey } from '../../terminal/terminal-text.js';
 
 interface CopyOptions extends NodesOptions {
   readonly from?: string;
@@ -171,7 +172,7 @@ async function verify(from: Client, to: Client, output: Output): Promise<ExitCod
     const { compared, ...found } = await compareStores(from, to, (count) => progress.update(count));
     progress.stop();
     const differing = Object.entries(found).flatMap(([how, keys]) =>
-      keys.slice(0, NAMED_MAX).map((key) => `  ${how}: ${key}`),
+      keys.slice(0, NAMED_MAX).map((key) => `  ${how}: ${shownKey(key)}`),
     );
     const counts = `${found.missing.length} missing, ${found.different.length} different, ${found.extra.length} only in the destination`;
     const isSame = differing.length === 0;

@@ -8,6 +8,7 @@ import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { formatLine } from '../../ndjson.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
+import { printable } from '../../terminal/printable.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
 
 /** Lines are written in chunks of about this many characters. */
@@ -45,7 +46,7 @@ async function exportFile(file: string, options: ClientFlags, output: Output): P
 
 /** Writes the file atomically. Throws INVALID_ARGUMENT if it cannot be created. */
 async function write(file: string, lines: AsyncIterable<string>): Promise<void> {
-  if (file === '-') return pipeline(lines, process.stdout, { end: false });
+  if (file === '-') return pipeline(process.stdout.isTTY ? forTerminal(lines) : lines, process.stdout, { end: false });
   const beside = `${file}.${process.pid}.part`;
   const handle = await open(beside, 'w').catch((error: unknown) => {
     throw invalidArgument(`${file} cannot be written: ${(error as Error).message}`, error);
@@ -57,6 +58,10 @@ async function write(file: string, lines: AsyncIterable<string>): Promise<void> 
     await rm(beside, { force: true });
     throw error;
   }
+}
+
+async function* forTerminal(chunks: AsyncIterable<string>): AsyncGenerator<string> {
+  for await (const chunk of chunks) yield printable(chunk);
 }
 
 /** Yields NDJSON lines in chunks. */
