@@ -106,7 +106,7 @@ groups:
           description: The change needs every node. Until it finishes, no receipt says linearizable; see `fulcrum policy`.
 
       - alert: FulcrumPolicyDiffers
-        expr: max(fulcrum_policy_epoch) != min(fulcrum_policy_epoch)
+        expr: count(count by (policy) (fulcrum_policy == 1)) > 1
         for: 2m
         labels:
           severity: warning

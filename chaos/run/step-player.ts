@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { selectNodes } from '../../cluster/node-selection.js';
 import { messageOf } from '../../src/core/errors.js';
+import { unreachedText } from '../../src/core/policy-agreement.js';
 import { ChaosCluster } from '../chaos-cluster.js';
 import { loseDisk, rollbackDisk } from '../faults/disk-losses.js';
 import type { Fault } from '../faults/fault.js';
@@ -168,8 +169,11 @@ export class StepPlayer {
 /** Changes the cluster's policy or membership. */
 async function change(cluster: ChaosCluster, action: Action): Promise<unknown> {
   switch (action.kind) {
-    case 'policy':
-      return cluster.changePolicy(action.policy, IN_TIME);
+    case 'policy': {
+      const { waitingFor } = await cluster.changePolicy(action.policy, IN_TIME);
+      if (waitingFor.length > 0) throw new Error(unreachedText(waitingFor));
+      return undefined;
+    }
     case 'add':
       return cluster.add({ ...IN_TIME, zone: action.zone });
     case 'remove':

@@ -21,6 +21,7 @@ import {
   type NodeStatus,
 } from './members.js';
 import type { SeedNode } from './nodes/node-pool.js';
+import { runPolicyChange } from './policy-change.js';
 
 const STATUS_TIMEOUT_MS = 2_000;
 /**
@@ -115,16 +116,16 @@ export class Admin {
    * policy needs every node, and applies after all keys whose replicas differ have been repaired. Repeating the call
    * waits for the change in progress.
    *
+   * During a partition, a weaker policy is sent to every side that this client reaches. The result's `waitingFor` names
+   * the nodes that were not reached. They keep their previous policy until they reconnect.
+   *
    * @throws UNAVAILABLE if the cluster refuses the change. The policy is then unchanged.
    */
   async changePolicy(policy: Policy, options: ChangePolicyOptions = {}): Promise<PolicyStep> {
     checkOptions('changePolicy', options, CHANGE_POLICY);
     const { onStep, timeoutMs = CHANGE_TIMEOUT_MS } = options;
-    const last = await (await this.#ready()).changePolicy(policy, timeoutMs, onStep);
-    if (last.phase === 'done') return last;
-    const message = `The policy stays ${last.policy}: ${last.reason}.`;
-    const details = { code: 'UNAVAILABLE', message, definite: true, retryable: true } as const;
-    throw new FulcrumError(last.waitingFor.length === 0 ? details : { ...details, missing: last.waitingFor });
+    const cluster = { clock: this.#clock, status: () => this.status(), callsTo: this.#callsTo.bind(this) };
+    return runPolicyChange(cluster, policy, timeoutMs, onStep);
   }
 
   /** Returns the cluster's members, including nodes that are joining or leaving. */

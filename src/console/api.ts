@@ -2,6 +2,7 @@
 import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
+import type { PolicyAgreement } from '../core/policy-agreement.js';
 import type { Guarantee } from '../core/receipt.js';
 import type { LevelTable } from './figure-types.js';
 
@@ -96,9 +97,11 @@ export interface LevelMetrics {
   readonly failed: number;
   /** Number of successful requests that reached fewer replicas than their consistency level requires. */
   readonly degraded: number;
+  /** Number of receipts that say `linearizable` but have `mayDiverge`. They are part of `guarantees`. */
+  readonly mayDiverge?: number | undefined;
   /**
-   * Number of successful requests that were not linearizable because their key was last written at consistency level
-   * ONE. Only the demo load counts these.
+   * Number of successful requests whose key was last written without consensus. Absent if a node is too old to count
+   * them.
    */
   readonly afterLatencyWrites?: number | undefined;
   /** Reads that were found to be either fresh or stale. */
@@ -156,7 +159,7 @@ export interface ExpectedGuarantee {
 export interface CounterfactualView {
   /** Number of sampled reads. */
   readonly asked: number;
-  /** Latency at the coordinator, in milliseconds. Latencies and shares are undefined if no read was sampled. */
+  /** Latency at the coordinator, in milliseconds. Latencies and shares are undefined with fewer than ten samples. */
   readonly p50: number | undefined;
   readonly p99: number | undefined;
   /** Also undefined if a replica did not reply, which leaves the share unknown. */
@@ -198,6 +201,8 @@ export interface CanaryView {
   /** Total number of operations. `vouched` counts those claimed linearizable, `failed` those that returned an error. */
   readonly operations: number;
   readonly vouched: number;
+  /** The operations in `vouched` whose receipts have `mayDiverge`. */
+  readonly mayDiverge: number;
   readonly failed: number;
   /** Duration of the checked history. */
   readonly seconds: number;
@@ -205,9 +210,10 @@ export interface CanaryView {
   readonly explanation?: string | undefined;
 }
 
-export interface ClusterSummary {
+export interface ClusterSummary extends PolicyAgreement {
   readonly name: string;
   readonly replicas: number;
+  /** The policy with the highest epoch. */
   readonly policy: Policy;
   /**
    * True while the cluster is switching to a stronger consistency policy. No request is reported as linearizable

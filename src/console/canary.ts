@@ -35,6 +35,7 @@ interface CheckedHistory {
   readonly claims: HistoryVerdict;
   readonly plain: HistoryVerdict;
   readonly operations: number;
+  readonly mayDiverge: number;
   readonly failed: number;
   readonly seconds: number;
 }
@@ -87,6 +88,7 @@ export class Canary {
       plain: worst(parts.map((one) => one.plain.verdict)),
       operations: sum((one) => one.operations),
       vouched,
+      mayDiverge: sum((one) => one.mayDiverge),
       failed: sum((one) => one.failed),
       seconds: Math.round(sum((one) => one.seconds)),
       explanation: parts
@@ -107,6 +109,7 @@ export class Canary {
       claims: judge(events),
       plain: judge(events.map(asIfLinearizable)),
       operations: count('invoke'),
+      mayDiverge: events.filter(({ receipt }) => receipt?.guarantee === 'linearizable' && receipt.mayDiverge).length,
       failed: count('fail') + count('unknown'),
       seconds: (clock.monotonicMs() - beganMs) / 1_000,
     };

@@ -83,6 +83,8 @@ export class ClusterMonitor {
         name,
         replicas,
         policy: this.#policy.value?.policy ?? this.cluster.live().policy?.policy ?? 'PC/EC',
+        policyDiffers: this.#policy.value?.policyDiffers ?? false,
+        nodesByPolicy: this.#policy.value?.nodesByPolicy ?? {},
         settling: this.#isSettling,
         canCut: links !== undefined,
         canKill: processes !== undefined,

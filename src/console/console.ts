@@ -116,11 +116,13 @@ export class Console {
     const source = { live, traffic: this.#traffic, zones: zonesOf(this.deps.cluster.nodes) };
     const traffic = this.#traffic.summaryOf();
     const figures = trafficTable(source);
-    const promisesOf = (metrics: PerLevel<LevelMetrics>): ConsoleView['promises'] =>
+    const promisesOf = (metrics: PerLevel<LevelMetrics>, hasWritesAtOne: boolean): ConsoleView['promises'] =>
       perLevel((level) => ({
         guarantee: expectedGuarantee(level, clusterView.cluster.policy),
-        reasons: reasonsOf(level, metrics[level], clusterView.cluster),
+        reasons: reasonsOf(level, metrics[level], { ...clusterView.cluster, hasWritesAtOne }),
       }));
+    // The demo load uses each key at one level only, so its writes at ONE never affect another level.
+    const hasWritesAtOne = !this.#load.settings.running && traffic.ONE.writeLatency?.p50Ms !== undefined;
     return {
       nowMs,
       ...clusterView,
@@ -128,11 +130,11 @@ export class Console {
       load: this.#load.settings,
       measuredSeconds: seconds,
       levels,
-      promises: promisesOf(levels),
+      promises: promisesOf(levels, false),
       figures: demoTable(source, this.#stats, nowMs),
       traffic: {
         levels: traffic,
-        promises: promisesOf(traffic),
+        promises: promisesOf(traffic, hasWritesAtOne),
         silent: live.nodes.filter(({ state }) => state === 'silent').map(({ node, address }) => node ?? address),
         figures,
         tradeOff: figures.headline,

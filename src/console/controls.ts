@@ -1,6 +1,7 @@
 /** Applies operator actions to the cluster and records them in the event feed. */
 import { invalidArgument } from '../core/errors.js';
 import type { Policy } from '../core/policy.js';
+import { unreachedText } from '../core/policy-agreement.js';
 import type { Control, ProcessAction, ZoneControl } from './api.js';
 import type { PendingActions } from './cluster-monitor.js';
 import type { EventFeed } from './event-feed.js';
@@ -74,9 +75,9 @@ export class Controls implements PendingActions {
     const { cluster, refresh } = this.deps;
     this.policyWanted = policy;
     try {
-      await cluster.operator.changePolicy(policy);
+      const unreached = await cluster.operator.changePolicy(policy);
       await refresh();
-      this.#done(`policy changed to ${policy}`);
+      this.#done(`policy changed to ${policy}${unreached.length > 0 ? `: ${unreachedText(unreached)}` : ''}`);
     } finally {
       this.policyWanted = undefined;
     }

@@ -20,7 +20,7 @@ export function formatReceiptEvent(receipt: Receipt): string {
     ...(receipt.missing.length > 0 ? [`no response from ${receipt.missing.join(', ')}`] : []),
     ...(receipt.mayDiverge === true ? ['may diverge: an unreachable replica may be taking writes'] : []),
     ...(receipt.afterLatencyWrite
-      ? ['the key was last written at ONE, so it is not linearizable until written at QUORUM']
+      ? ['last written without consensus, so not linearizable until the next consensus write']
       : []),
     ...(receipt.hinted > 0 ? [`copies stored for hinted handoff: ${receipt.hinted}`] : []),
     ...(rounds > 0 ? [`${rounds} ${rounds === 1 ? 'round' : 'rounds'}`] : []),

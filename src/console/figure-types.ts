@@ -1,5 +1,6 @@
 /** The table of consistency levels, ready for display. The page and `fulcrum top` only lay it out. */
 import type { Level } from '../core/level.js';
+import type { TransactionCall } from '../core/live/live-sample.js';
 
 /** One table cell. */
 export interface Figure {
@@ -13,8 +14,7 @@ export interface Figure {
   readonly isEstimate?: boolean | undefined;
 }
 
-export interface LevelFigures {
-  readonly level: Level;
+export interface RowFigures {
   readonly rate: string;
   readonly readLatency: Figure;
   readonly writeLatency: Figure;
@@ -23,11 +23,22 @@ export interface LevelFigures {
   readonly linearizable: Figure;
 }
 
+export interface LevelFigures extends RowFigures {
+  readonly level: Level;
+}
+
+/** Commits or snapshots. They cannot choose a level, so their figures are never estimates. */
+interface TransactionFigures extends RowFigures {
+  readonly name: TransactionCall;
+}
+
 export interface SideFigures {
   readonly nodes: readonly string[];
   /** The side's zones or nodes. */
   readonly name: string;
   readonly levels: readonly LevelFigures[];
+  /** A row for each kind that clients use. */
+  readonly transactions: readonly TransactionFigures[];
 }
 
 export interface LevelTable {

@@ -1,7 +1,7 @@
 /** Explains why requests at a consistency level failed or received a weaker guarantee than usual. */
 import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
-import { prefersConsistency, type Policy } from '../core/policy.js';
+import { prefersConsistency, servesWithoutMajority, type Policy } from '../core/policy.js';
 import type { Guarantee } from '../core/receipt.js';
 import type { ClusterSummary, LevelMetrics } from './api.js';
 
@@ -11,13 +11,15 @@ export function expectedGuarantee(level: Level, policy: Policy): Guarantee {
   return prefersConsistency(policy) ? 'linearizable' : 'quorum';
 }
 
+interface Situation extends Pick<ClusterSummary, 'policy' | 'settling'> {
+  /** Whether clients wrote at ONE, to keys that the described requests may have used too. */
+  readonly hasWritesAtOne?: boolean;
+}
+
 /** Returns one sentence per cause, or an empty list if no request fell short of the level's guarantee. */
-export function reasonsOf(
-  level: Level,
-  figures: LevelMetrics,
-  { policy, settling }: Pick<ClusterSummary, 'policy' | 'settling'>,
-): string[] {
-  const { degraded, stale, guarantees, errors } = figures;
+export function reasonsOf(level: Level, figures: LevelMetrics, situation: Situation): string[] {
+  const { policy, settling } = situation;
+  const { degraded, mayDiverge = 0, afterLatencyWrites, stale, guarantees, errors } = figures;
   const isFull = Object.keys(guarantees).every(
     (one) => one === 'linearizable' || one === expectedGuarantee(level, policy),
   );
@@ -26,17 +28,34 @@ export function reasonsOf(
     ...(degraded > 0
       ? ['Too few replicas were reachable, so some responses are marked degraded and may be stale.']
       : []),
+    ...(mayDiverge > 0
+      ? ['An unreachable replica may have accepted other writes, so some receipts are not counted as linearizable.']
+      : []),
     ...(settling && !isFull ? ['No receipt claims linearizability until the policy change is complete.'] : []),
   ];
   const isOdd = level !== 'ONE' && weaker.length === 0;
   return [
     ...new Set(refused.map(failureReason)),
     ...weaker,
-    ...(isOdd && !isFull
-      ? ['A key last written at ONE gets the weaker “quorum” guarantee until it is written at QUORUM.']
-      : []),
-    ...(isOdd && stale > 0 ? ['Some reads missed a write at ONE that had not yet reached the queried replicas.'] : []),
+    ...(isOdd && !isFull ? [weakerReason(afterLatencyWrites, situation)] : []),
+    ...(isOdd && stale > 0 ? [`Some reads missed a write that was made ${withoutConsensus(situation)}.`] : []),
   ];
+}
+
+/** `afterLatencyWrites` is undefined if the nodes are too old to report the cause. */
+function weakerReason(afterLatencyWrites: number | undefined, situation: Situation): string {
+  if (afterLatencyWrites === undefined) return 'Some receipts reported a weaker guarantee.';
+  if (afterLatencyWrites === 0) return 'Some receipts reported a weaker guarantee, as they do during a policy change.';
+  return `A key last written ${withoutConsensus(situation)} gets the weaker “quorum” guarantee until its next consensus write.`;
+}
+
+/** A receipt does not say why a write skipped consensus, so this names only the causes that can apply. */
+function withoutConsensus({ policy, hasWritesAtOne = false }: Situation): string {
+  const causes = [
+    ...(servesWithoutMajority(policy) ? ['on the minority side of a partition'] : []),
+    ...(hasWritesAtOne ? ['at ONE'] : []),
+  ];
+  return `without consensus${causes.length > 0 ? ` (such as ${causes.join(' or ')})` : ''}`;
 }
 
 function failureReason(code: ErrorCode): string {

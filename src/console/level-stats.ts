@@ -3,6 +3,7 @@ import type { ClusterLive } from '../core/live/cluster-stats.js';
 import { sumCounts } from '../core/live/sum-counts.js';
 import { LEVELS, perLevel, type Level } from '../core/level.js';
 import type { PerLevel, CounterfactualView, LevelMetrics, Percentiles, SecondView } from './api.js';
+import { ifEnoughSamples } from './sample-size.js';
 import { splitBySide, type Sides } from './partition-sides.js';
 import type { ErrorCode } from '../core/errors.js';
 import type { Guarantee, Receipt } from '../core/receipt.js';
@@ -30,6 +31,7 @@ export class LevelStats {
     (receipt.operation === 'get' ? tally.readLatencies : tally.writeLatencies).push(latencyMs);
     tally.answered += 1;
     if (receipt.degraded) tally.degraded += 1;
+    if (receipt.guarantee === 'linearizable' && receipt.mayDiverge === true) tally.mayDiverge += 1;
     if (receipt.afterLatencyWrite) tally.afterLatencyWrites += 1;
     if (receipt.operation === 'get') tally.reads += 1;
     tally.guarantees[receipt.guarantee] = (tally.guarantees[receipt.guarantee] ?? 0) + 1;
@@ -82,6 +84,7 @@ const COUNTERS = [
   'answered',
   'failed',
   'degraded',
+  'mayDiverge',
   'afterLatencyWrites',
   'reads',
   'stale',
@@ -154,16 +157,16 @@ const round = (value: number): number => Math.round(value * 100) / 100;
 export function counterfactualViewOf({ counterfactual, staleness }: ClusterLive): PerLevel<CounterfactualView> {
   return perLevel((level) => {
     const index = LEVELS.indexOf(level);
-    const reads = counterfactual.levels[index]?.reads;
-    const estimate = staleness[index];
+    const { asked, answered, latency, staleShare } = counterfactual.levels[index]!.reads;
+    const { reads: predictions, predicted, calibrationError } = staleness[index]!;
     return {
-      asked: reads?.asked ?? 0,
-      p50: reads?.latency.p50Ms,
-      p99: reads?.latency.p99Ms,
-      staleShare: reads?.staleShare,
-      answeredShare: reads === undefined || reads.asked === 0 ? undefined : reads.answered / reads.asked,
-      predictedStaleShare: estimate?.predicted,
-      calibrationError: estimate?.calibrationError,
+      asked,
+      p50: ifEnoughSamples(answered, latency.p50Ms),
+      p99: ifEnoughSamples(answered, latency.p99Ms),
+      staleShare: ifEnoughSamples(answered, staleShare),
+      answeredShare: ifEnoughSamples(asked, answered / asked),
+      predictedStaleShare: ifEnoughSamples(predictions, predicted),
+      calibrationError: ifEnoughSamples(predictions, calibrationError),
     };
   });
 }

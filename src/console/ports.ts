@@ -2,6 +2,7 @@
 import type { ClusterLive } from '../core/live/cluster-stats.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
+import type { PolicyAgreement } from '../core/policy-agreement.js';
 import type { Receipt } from '../core/receipt.js';
 import type { CanaryVerdict, ConflictView, NodeDisplayState, NodeUsage } from './api.js';
 
@@ -89,7 +90,8 @@ export interface LinkFaults {
   isolate(nodes: readonly string[]): Promise<void>;
 }
 
-export interface PolicyStatus {
+export interface PolicyStatus extends PolicyAgreement {
+  /** The policy with the highest epoch. */
   readonly policy: Policy;
   /** Whether the last policy change is complete, so that the policy's full consistency guarantees apply. */
   readonly isSettled: boolean;
@@ -100,8 +102,8 @@ export interface Operator {
   policy(): Promise<PolicyStatus>;
   /** Returns the release and resource use of the nodes that respond. */
   usage(): Promise<ReadonlyMap<string, NodeUsage>>;
-  /** Changes the cluster's consistency policy, and resolves once the change is complete on all nodes. */
-  changePolicy(policy: Policy): Promise<void>;
+  /** Changes the cluster's consistency policy. Resolves with the nodes that the change did not reach. */
+  changePolicy(policy: Policy): Promise<readonly string[]>;
   /** Returns the newest conflict ledger entries across all nodes, and the total count. */
   conflicts(limit: number): Promise<{ readonly conflicts: readonly ConflictView[]; readonly count: number }>;
 }

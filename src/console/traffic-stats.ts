@@ -1,8 +1,15 @@
 /** Statistics of all clients' calls, from the samples that the nodes send every second. */
 import { COUNTERFACTUAL_WINDOW_MS } from '../core/defaults.js';
 import { LEVELS, perLevel, type Level } from '../core/level.js';
-import { mergedLevels, mergedTraffic } from '../core/live/cluster-stats.js';
-import type { LevelSample, LiveSample } from '../core/live/live-sample.js';
+import { mergedLevels, mergedTraffic, mergedTransactions } from '../core/live/cluster-stats.js';
+import {
+  TRANSACTION_CALLS,
+  type LevelSample,
+  type LiveSample,
+  type Traffic,
+  type TransactionCall,
+  type TransactionSample,
+} from '../core/live/live-sample.js';
 import { incompleteReads, trafficIn } from '../core/live/unverified-reads.js';
 import type { LevelMetrics, PerLevel, SecondView } from './api.js';
 import { splitBySide, type Sides } from './partition-sides.js';
@@ -35,9 +42,11 @@ export class TrafficStats {
     }
     this.#recent = [...this.#recent, this.#current].slice(-SAMPLED_SECONDS);
     this.#current = [];
-    const samples = this.#samples(POINT_SECONDS);
+    const samplesOf = (nodes?: readonly string[]): LiveSample[] =>
+      this.#samples(POINT_SECONDS, nodes).map(withTransactionsAtQuorum);
+    const samples = samplesOf();
     if (samples.length === 0) return undefined;
-    const partition = splitBySide(sides, sides.flat(), (nodes) => metricsOf(this.#samples(POINT_SECONDS, nodes)));
+    const partition = splitBySide(sides, sides.flat(), (nodes) => metricsOf(samplesOf(nodes)));
     const point = { atMs, levels: metricsOf(samples), partition };
     this.#history = [...this.#history, point].slice(-HISTORY_SECONDS);
     return point;
@@ -60,6 +69,14 @@ export class TrafficStats {
   /** Summarizes the calls to these nodes, by default to all. */
   summaryOf(nodes?: readonly string[]): PerLevel<LevelMetrics> {
     return metricsOf(this.#samples(SUMMARY_SECONDS, nodes));
+  }
+
+  /** Summarizes the commits and snapshots sent to these nodes. Omits a kind that had no calls. */
+  transactionsOf(nodes?: readonly string[]): (readonly [TransactionCall, LevelMetrics])[] {
+    const samples = this.#samples(SUMMARY_SECONDS, nodes);
+    return TRANSACTION_CALLS.map((name, index) => [name, transactionMetrics(samples, index)] as const).filter(
+      ([, { answered, failed }]) => answered + failed > 0,
+    );
   }
 
   /** Returns the staleness of the replies that clients received at this level. */
@@ -92,27 +109,57 @@ function metricsOf(samples: readonly LiveSample[]): PerLevel<LevelMetrics> {
   return perLevel((level) => {
     const index = LEVELS.indexOf(level);
     const { reads, writes } = merged[index]!;
-    const { count, degraded, latency, errors, guarantees = {} } = mergedTraffic([reads, writes]);
+    const traffic = mergedTraffic([reads, writes]);
     const rate = (of: (one: LevelSample) => number): number => rateOf(samples, ({ levels }) => of(levels[index]!));
     return {
+      ...resultsOf(traffic),
       perSecond: round(rate((one) => one.reads.count + one.writes.count) + Math.max(0, rate(failedCalls))),
       scansPerSecond: round(rate(({ scanPages = 0 }) => scanPages)),
-      answered: count,
       failed: Math.max(0, failedCalls(merged[index]!)),
-      degraded,
       reads: reads.checked,
       stale: reads.stale,
       staleShare: stalenessIn(samples, index)?.share,
       unverified: reads.unverified,
-      p50: latency.p50Ms,
-      p99: latency.p99Ms,
       readLatency: { p50Ms: reads.latency.p50Ms, p99Ms: reads.latency.p99Ms },
       writeLatency: { p50Ms: writes.latency.p50Ms, p99Ms: writes.latency.p99Ms },
-      errors,
       // Older nodes count no guarantees. A share of the other nodes' requests would not describe the cluster.
-      guarantees: samples.some((sample) => sample.levels[index]!.reads.unverified === undefined) ? {} : guarantees,
+      ...(samples.some((sample) => sample.levels[index]!.reads.unverified === undefined) && { guarantees: {} }),
     };
   });
+}
+
+function transactionMetrics(samples: readonly LiveSample[], index: number): LevelMetrics {
+  const { name, calls, retries } = mergedTransactions(samples)[index]!;
+  const rate = (of: (one: TransactionSample) => number): number =>
+    rateOf(samples, ({ transactions }) => sum(transactions?.filter((one) => one.name === name) ?? [], of));
+  const failedPerSecond = rate((one) => errorsIn(one.calls) - one.retries);
+  const { p50Ms, p99Ms } = calls.latency;
+  return {
+    ...resultsOf(calls),
+    perSecond: round(rate((one) => one.calls.count) + Math.max(0, failedPerSecond)),
+    failed: Math.max(0, errorsIn(calls) - retries),
+    reads: 0,
+    stale: 0,
+    [name === 'snapshots' ? 'readLatency' : 'writeLatency']: { p50Ms, p99Ms },
+  };
+}
+
+function resultsOf(traffic: Traffic): Omit<LevelMetrics, 'failed' | 'reads' | 'stale'> {
+  const { count, degraded, mayDiverge, afterLatencyWrites, latency, errors, guarantees = {} } = traffic;
+  const { p50Ms: p50, p99Ms: p99 } = latency;
+  return { answered: count, degraded, mayDiverge, afterLatencyWrites, p50, p99, errors, guarantees };
+}
+
+/** The charts have one line per level and no estimates, so they draw commits and snapshots as calls at QUORUM. */
+function withTransactionsAtQuorum(sample: LiveSample): LiveSample {
+  const { levels, transactions = [] } = sample;
+  if (transactions.length === 0) return sample;
+  const joined = (one: LevelSample): LevelSample => ({
+    ...one,
+    writes: mergedTraffic([one.writes, ...transactions.map(({ calls }) => calls)]),
+    retries: (one.retries ?? 0) + sum(transactions, ({ retries }) => retries),
+  });
+  return { ...sample, levels: levels.map((one) => (one.level === 'QUORUM' ? joined(one) : one)) };
 }
 
 function stalenessIn(all: readonly LiveSample[], index: number): StaleShare | undefined {
@@ -131,7 +178,11 @@ function stalenessIn(all: readonly LiveSample[], index: number): StaleShare | un
 
 /** Each retry cancels the error before it. The result is negative at a node that serves another node's retries. */
 function failedCalls({ reads, writes, retries = 0 }: LevelSample): number {
-  return sum([...Object.values(reads.errors), ...Object.values(writes.errors)], (count) => count) - retries;
+  return errorsIn(reads) + errorsIn(writes) - retries;
+}
+
+function errorsIn({ errors }: Traffic): number {
+  return sum(Object.values(errors), (count) => count);
 }
 
 function servedReads({ coordinatedReads, reads }: LevelSample): number {

@@ -155,7 +155,7 @@ export interface PolicyStep {
   /** The current policy of the reporting node. */
   readonly policy: Policy;
   readonly policyEpoch: number;
-  /** The nodes that have not completed this phase. */
+  /** The nodes that have not completed this phase. In the phase `done`, the nodes that the change did not reach. */
   readonly waitingFor: readonly string[];
   /** Share of the work that is done, 0 to 1. */
   readonly settledShare: number;

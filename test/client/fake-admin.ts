@@ -38,7 +38,12 @@ class FakeNode implements AdminCalls {
     this.timesSeen += 1;
     if (timeoutMs < this.takesMs) return Promise.reject(late);
     const report = { node: this.node, nodes: this.nodes, ready: true, policy: 'PA/EC', members: this.members };
-    return this.#unlessDown({ ...report, cluster: this.cluster, peerReleases: {} } as unknown as NodeReport);
+    return this.#unlessDown({
+      ...report,
+      reachable: [],
+      cluster: this.cluster,
+      peerReleases: {},
+    } as unknown as NodeReport);
   }
 
   changePolicy(_policy: string, _timeoutMs: number, onStep?: (step: PolicyStep) => void): Promise<PolicyStep> {

@@ -177,3 +177,13 @@ test('a link fault on a zone leaves the links inside it alone', async (t) => {
   await control({ do: 'mend', zone: 'eu', otherZone: 'us' });
   t.deepEqual(inForce(console.view()), []);
 });
+
+test('a policy change names the nodes that it did not reach, and the view shows the disagreement', async (t) => {
+  const { console, cluster } = started(t);
+  cluster.stalePolicies.set('n1', 'PC/EC');
+  await console.control({ do: 'policy', policy: 'PA/EC' });
+  t.like(console.view().cluster, { policyDiffers: true, nodesByPolicy: { 'PC/EC': ['n1'], 'PA/EC': ['n2', 'n3'] } });
+  t.regex(console.view().recent[0]!.text, /^policy changed to PA\/EC: Not reached: n1\./);
+  cluster.stalePolicies.clear();
+  t.false((await console.freshView()).cluster.policyDiffers);
+});

@@ -10,9 +10,9 @@ test('the estimates per consistency level are empty before any read is sampled',
 test('sampled reads yield an estimated latency, staleness and success rate for each consistency level', (t) => {
   const live = clusterLive([]);
   const reads = {
-    asked: 10,
-    answered: 8,
-    stale: 2,
+    asked: 20,
+    answered: 16,
+    stale: 4,
     staleShare: 0.25,
     versionsBehind: {},
     msBehind: {},
@@ -21,7 +21,7 @@ test('sampled reads yield an estimated latency, staleness and success rate for e
   };
   const levels = live.counterfactual.levels.map((one) => (one.level === 'QUORUM' ? { ...one, reads } : one));
   const staleness = live.staleness.map((one) =>
-    one.level === 'QUORUM' ? { ...one, predicted: 0.2, calibrationError: 0.05 } : one,
+    one.level === 'QUORUM' ? { ...one, reads: 16, predicted: 0.2, calibrationError: 0.05 } : one,
   );
   const { QUORUM, ALL } = counterfactualViewOf({
     ...live,
@@ -29,7 +29,7 @@ test('sampled reads yield an estimated latency, staleness and success rate for e
     staleness,
   });
   t.deepEqual(QUORUM, {
-    asked: 10,
+    asked: 20,
     p50: 1,
     p99: 9,
     staleShare: 0.25,

@@ -23,10 +23,31 @@ test('the console shows no warning for a consistency level whose requests receiv
   t.is(expectedGuarantee('ALL', 'PC/EL'), 'quorum');
 });
 
-test('non-linearizable QUORUM responses are attributed to earlier writes at ONE', (t) => {
-  const [reason, ...more] = reasonsOf('QUORUM', figures([{}, {}, { guarantee: 'quorum' }]), SETTLED);
-  t.regex(reason ?? '', /last written at ONE/);
-  t.deepEqual(more, []);
+const AFTER_LWW_WRITE = { guarantee: 'quorum', afterLatencyWrite: true } as const;
+
+test('weaker and stale responses after a partition are not attributed to writes at ONE', (t) => {
+  const metrics = { ...figures([{}, AFTER_LWW_WRITE]), stale: 1 };
+  for (const policy of ['PA/EC', 'PC/EC'] as const) {
+    const text = reasonsOf('QUORUM', metrics, { policy, settling: false }).join(' ');
+    t.regex(text, /last written without consensus.*missed a write/);
+    t.notRegex(text, /ONE/);
+  }
+});
+
+test('writes at ONE are named as a cause if there were any', (t) => {
+  const situation = { ...SETTLED, hasWritesAtOne: true };
+  t.regex(reasonsOf('QUORUM', figures([AFTER_LWW_WRITE]), situation).join(), /such as at ONE/);
+});
+
+test('weaker receipts from a finished policy change are not attributed to earlier writes', (t) => {
+  t.deepEqual(reasonsOf('QUORUM', figures([{}, { guarantee: 'quorum' }]), SETTLED), [
+    'Some receipts reported a weaker guarantee, as they do during a policy change.',
+  ]);
+});
+
+test('linearizable receipts that may diverge are explained', (t) => {
+  const reasons = reasonsOf('QUORUM', figures([{ mayDiverge: true }]), { policy: 'PA/EC', settling: false });
+  t.regex(reasons.join(), /may have accepted other writes.*not counted as linearizable/);
 });
 
 test('degraded responses, policy changes and errors each have an explanation', (t) => {

@@ -6,6 +6,9 @@ import test from 'ava';
 import type { Browser, Page } from 'playwright-core';
 import { loseDisk } from '../../chaos/index.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
+import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
+import { AdminClient } from '../../src/adapters/grpc/admin/admin-client.js';
+import { ServerValueCodec } from '../../src/adapters/wire/server-value-codec.js';
 import { hasBrowser, launchBrowser } from './browser.js';
 import { startChaosConsole, type ChaosConsole } from './chaos-console.js';
 import { MINUTES_5, openPage, shoot, WAIT_MS, withBrowser, type Screen } from './open-page.js';
@@ -124,6 +127,54 @@ withBrowser('the policy selector changes the cluster policy and changes it back'
     await page.locator(`[data-policy="${policy}"][aria-checked=true]`).waitFor();
     await holds(page, 'document.querySelector("#policy-note").textContent === ""');
   }
+  t.deepEqual(problems, []);
+  await close();
+});
+
+withBrowser('choosing PA during a partition switches both sides, and neither counts as linearizable', async (t) => {
+  const { page, problems, close } = await open();
+  const { cluster } = running;
+  const cell = (side: string, column: string, hasText: RegExp) =>
+    page.locator(`[data-side="${side}"] [data-level=QUORUM] [data-column=${column}]`, { hasText }).waitFor();
+  await cluster.partition('n1 | n2 n3');
+  await cell('n1', 'success', /failed: unavailable/);
+
+  const [n1] = (await readClusterFile(cluster.file))!.topology.nodes;
+  const oneSide = new AdminClient(n1!.address, new ServerValueCodec());
+  t.teardown(() => oneSide.close());
+  await oneSide.changePolicy('PA/EC', WAIT_MS);
+  await page.locator('#health', { hasText: 'disagree on the policy' }).waitFor();
+  t.deepEqual(await page.locator('.choice.partial b').allInnerTexts(), ['on n2, n3', 'on n1']);
+  t.is(await page.locator('.choice[aria-checked=true]').count(), 0);
+  await shoot(page, 'policy-disagreement');
+
+  await page.locator('[data-policy="PA/EC"]').click();
+  await page.locator('[data-policy="PA/EC"][aria-checked=true]').waitFor();
+  await cell('n1', 'linearizable', /100 % degraded/);
+  await cell('n2 n3', 'linearizable', /linearizable0 % 100 % may diverge/);
+  await shoot(page, 'partition-pa');
+
+  await heal(page);
+  await page.locator('[data-side="n1 n2 n3"]').waitFor();
+  t.notRegex(await page.locator('#levels-why, #levels-table').allInnerTexts().then(String), /at ONE/);
+  await shoot(page, 'partition-pa-healed');
+  await cluster.changePolicy('PC/EC');
+  t.deepEqual(problems, []);
+  await close();
+});
+
+withBrowser('commits have their own row', async (t) => {
+  const { page, problems, close } = await open();
+  const db = await running.cluster.connect();
+  t.teardown(() => db.close());
+  await page.getByRole('button', { name: 'All traffic' }).click();
+  const row = page.locator('[data-level=commits] [data-column=writeLatency] b', { hasText: /^[\d.]+ m?s$/ });
+  const isShown = await waitUntil(async () => {
+    await db.atomic().put('commits/a', 1).put('commits/b', 1).commit();
+    return row.isVisible();
+  }, WAIT_MS);
+  t.true(isShown);
+  await shoot(page, 'commits');
   t.deepEqual(problems, []);
   await close();
 });

@@ -11,6 +11,7 @@ import type {
 } from '../../src/console/ports.js';
 import { clusterLive, type ClusterLive } from '../../src/core/live/cluster-stats.js';
 import { FulcrumError } from '../../src/core/errors.js';
+import { policyAgreement } from '../../src/core/policy-agreement.js';
 import type { Policy } from '../../src/core/policy.js';
 import type { Receipt } from '../../src/core/receipt.js';
 import { RECEIPT } from '../core/receipts.js';
@@ -105,9 +106,19 @@ export class ScriptedCluster implements ConsoleCluster {
     restart: (id: string) => this.#becomes(id, 'up'),
   };
 
+  /** The nodes that policy changes do not reach, and the policies that they keep. */
+  readonly stalePolicies = new Map<string, Policy>();
+
   readonly operator: Operator = {
-    policy: async () => ({ policy: this.policyNow, isSettled: true }),
-    changePolicy: async (policy: Policy): Promise<void> => void (this.policyNow = policy),
+    policy: async () => ({
+      policy: this.policyNow,
+      isSettled: true,
+      ...policyAgreement(NODES.map((id) => [id, this.stalePolicies.get(id) ?? this.policyNow])),
+    }),
+    changePolicy: async (policy: Policy) => {
+      this.policyNow = policy;
+      return [...this.stalePolicies.keys()];
+    },
     usage: async () => new Map(),
     conflicts: async () => ({ conflicts: [], count: 0 }),
   };

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { Policy, PolicyState } from '../../core/policy.js';
+import { disagreementLines, policyAgreement, unreachedText } from '../../core/policy-agreement.js';
 import type { Admin, NodeReport, NodeStatus, PolicyStep } from '../../index.js';
 import { addNodes, parsePolicy, type NodesOptions } from '../arguments.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
@@ -13,7 +14,8 @@ import { waitNotice } from '../terminal/wait-notice.js';
 import { textTable } from '../terminal/text-table.js';
 
 const HELP_DETAILS = `
-A weaker policy takes effect immediately. A stronger policy requires every node,
+A weaker policy takes effect immediately, on every side of a partition that this
+command reaches. It names the other nodes. A stronger policy requires every node,
 and receipts report its guarantee only after all divergent keys are reconciled
 ("settled"). The change continues if you press Ctrl-C; repeat the command to see
 its progress.`;
@@ -31,21 +33,25 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
     const last = wanted === undefined ? undefined : await change(admin, wanted);
     if (wanted !== undefined && usesClusterFile(options)) await savePolicy(options, wanted);
     const nodes = await admin.status();
-    const document = { ...policyOf(nodes), nodes: nodes.map(rowOf) };
-    if (last === undefined) output.result(document, headline(document, output), table(nodes, output));
-    else {
-      const settled = last.keys > 0 ? `; ${last.keys} divergent copies were reconciled` : '';
-      const text =
-        before.policy === last.policy
-          ? `The policy is ${last.policy}`
-          : `The policy changed from ${before.policy} to ${last.policy}`;
-      output.result(
-        { ...document, before: before.policy, keysSettled: last.keys },
-        `${text}${settled}.`,
-        table(nodes, output),
-      );
-    }
+    const agreement = policyAgreement(nodes.map(({ id, report }) => [id, report?.policy]));
+    const document = { ...policyOf(nodes), ...agreement, nodes: nodes.map(rowOf) };
+    const details = [table(nodes, output), ...disagreementLines(agreement).map((line) => output.style.warning(line))];
+    if (last === undefined) return output.result(document, headline(document, output), ...details);
+    const { keys: keysSettled, waitingFor: missing } = last;
+    output.result(
+      { ...document, before: before.policy, keysSettled, missing },
+      outcome(before.policy, last, nodes),
+      ...(missing.length > 0 ? [output.style.warning(unreachedText(missing))] : []),
+      ...details,
+    );
   });
+}
+
+function outcome(before: Policy, { policy: now, keys, waitingFor }: PolicyStep, nodes: readonly NodeStatus[]): string {
+  const text = before === now ? `The policy is ${now}` : `The policy changed from ${before} to ${now}`;
+  const reached = nodes.filter(({ id }) => !waitingFor.includes(id)).length;
+  const where = waitingFor.length > 0 ? ` on ${reached} of ${nodes.length} nodes` : '';
+  return `${text}${where}${keys > 0 ? `; ${keys} divergent copies were reconciled` : ''}.`;
 }
 
 /** Returns the cluster's policy status. At least one node must have responded. */

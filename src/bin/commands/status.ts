@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { expiries, expiryWarnings } from '../../adapters/cluster-file/certificate-files.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { disagreementLines, policyAgreement } from '../../core/policy-agreement.js';
 import { addNodes, type NodesOptions } from '../arguments.js';
 import { latestPolicyStatus } from '../cluster/cluster-report.js';
 import { locateCluster, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
@@ -40,13 +41,14 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const survivesZoneLoss = zones?.every(({ survivesLoss }) => survivesLoss);
   const policyState = latestPolicyStatus(nodes.map(({ policy }) => policy));
   const { policy, epoch, settled } = policyState ?? { policy: configured, epoch: null, settled: null };
-  const claim = settled === false ? output.style.warning(' (change in progress: see fulcrum policy)') : '';
+  const agreement = policyAgreement(nodes.map((node) => [node.id, node.policy?.policy]));
   output.result(
     {
       name,
       policy,
       policyEpoch: epoch,
       policySettled: settled,
+      ...agreement,
       replicas,
       file: cluster?.file ?? null,
       nodes,
@@ -54,8 +56,9 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
       survivesZoneLoss,
       transactions,
     },
-    `${output.style.bold(name)}  ${policy}${claim}, ${replicas} replicas of each key`,
+    `${output.style.bold(name)}  ${policyText(policy, settled, agreement.policyDiffers, output.style)}, ${replicas} replicas of each key`,
     table(nodes, output.style),
+    ...disagreementLines(agreement).map((line) => output.style.warning(line)),
     ...zoneLines(zones, output.style),
     ...(transactions === 'enabled' || transactions === 'disabled' ? [TRANSACTION_LINES[transactions]] : []),
   );
@@ -65,6 +68,11 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   if (nodes.every(({ state }) => state === 'down'))
     output.note('No node is running. Start the cluster with: npx fulcrum up');
   return ready === nodes.length ? EXIT.done : ready === 0 ? EXIT.failed : EXIT.notFound;
+}
+
+function policyText(policy: string, isSettled: boolean | null, differs: boolean, { warning }: Style): string {
+  const claim = isSettled === false ? warning(' (change in progress: see fulcrum policy)') : '';
+  return `${differs ? warning('mixed policies') : policy}${claim}`;
 }
 
 async function clusterStatus(

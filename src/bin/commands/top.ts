@@ -7,6 +7,7 @@ import { sidesOf } from '../../console/partition-sides.js';
 import { TrafficStats } from '../../console/traffic-stats.js';
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
 import { retryableRefusal } from '../../core/errors.js';
+import { livePolicyAgreement } from '../../core/live/cluster-stats.js';
 import { addNodes, type NodesOptions } from '../arguments.js';
 import { locateCluster, locateNodes, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
 import { example, perform } from '../program.js';
@@ -54,7 +55,7 @@ async function top(options: TopOptions, output: Output): Promise<void> {
   const nextFrame = (): Frame => {
     const live = watch.now();
     traffic.closeSecond(live.atMs, sidesOf(live));
-    const snapshot = { ...live, figures: trafficTable({ live, traffic }) };
+    const snapshot = { ...live, ...livePolicyAgreement(live), figures: trafficTable({ live, traffic }) };
     return { snapshot, lines: topView(snapshot, output.style, options.details === true) };
   };
   try {

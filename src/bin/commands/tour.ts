@@ -4,6 +4,8 @@ import { startChaosCluster, type ChaosCluster } from '../../../chaos/chaos-clust
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { TourFact, TourState, TourCluster } from '../../console/tour/step-types.js';
 import { TOUR_STEPS } from '../../console/tour/steps.js';
+import { retryableRefusal } from '../../core/errors.js';
+import { unreachedText } from '../../core/policy-agreement.js';
 import { addJson } from '../arguments.js';
 import { operatorOf } from '../console/admin-operations.js';
 import { pinnedCaller } from '../console/single-node-client.js';
@@ -47,7 +49,10 @@ async function stageOn(cluster: ChaosCluster): Promise<TourCluster & { close(): 
     caller: (node) => callers.get(node)!,
     isolate: (apart) => cluster.partition(`${apart.join(' ')} | ${ids.filter((id) => !apart.includes(id)).join(' ')}`),
     heal: () => cluster.heal(),
-    changePolicy: (policy) => operator.changePolicy(policy),
+    changePolicy: async (policy) => {
+      const unreached = await operator.changePolicy(policy);
+      if (unreached.length > 0) throw retryableRefusal('UNAVAILABLE', unreachedText(unreached));
+    },
     close: async () => {
       await Promise.all([...callers.values(), operator].map((each) => each.close()));
     },

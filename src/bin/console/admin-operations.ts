@@ -1,10 +1,13 @@
 /** The console's calls to the Admin service: the consistency policy, resource use and write conflicts. */
 import { AdminClient } from '../../adapters/grpc/admin/admin-client.js';
+import { systemClock } from '../../adapters/system/system-clock.js';
 import { ServerValueCodec } from '../../adapters/wire/server-value-codec.js';
+import { Admin } from '../../client/admin.js';
 import type { ConflictView } from '../../console/api.js';
 import type { ConsoleNode, Operator } from '../../console/ports.js';
-import { isAccessDenied, retryableRefusal } from '../../core/errors.js';
+import { retryableRefusal } from '../../core/errors.js';
 import { toJson } from '../../core/json-value.js';
+import { policyAgreement } from '../../core/policy-agreement.js';
 import type { Credentials } from '../../ports/tls.js';
 import type { ReportedConflict, ReportedSide } from '../../ports/admin.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
@@ -24,12 +27,14 @@ export function operatorOf(
   credentials?: Credentials,
 ): Operator & { close(): Promise<void> } {
   const codec = new ServerValueCodec();
-  const clients = nodes.map(({ address }) => new AdminClient(address, codec, credentials));
+  const open = (address: string): AdminClient => new AdminClient(address, codec, credentials);
+  const clients = nodes.map(({ address }) => open(address));
+  const admin = new Admin(nodes, open, systemClock);
   return {
     policy: async () => {
       const reports = await answered(clients.map((client) => client.status(ASK_TIMEOUT_MS)));
       const { policy, settled: isSettled } = latestPolicyStatus(reports.map(policyStatusFromReport))!;
-      return { policy, isSettled };
+      return { policy, isSettled, ...policyAgreement(reports.map((report) => [report.node, report.policy])) };
     },
     usage: async () => {
       const reports = await answered(clients.map((client) => client.status(ASK_TIMEOUT_MS)));
@@ -40,12 +45,7 @@ export function operatorOf(
         ]),
       );
     },
-    changePolicy: async (policy) => {
-      const client = await firstAnswering(clients);
-      const { phase, reason } = await client.changePolicy(policy, CHANGE_TIMEOUT_MS);
-      if (phase === 'done') return;
-      throw retryableRefusal('UNAVAILABLE', `The policy was not changed to ${policy}: ${reason}`);
-    },
+    changePolicy: async (policy) => (await admin.changePolicy(policy, { timeoutMs: CHANGE_TIMEOUT_MS })).waitingFor,
     conflicts: async (limit) => {
       const pages = await answered(clients.map((client) => client.conflicts('', PAGE, ASK_TIMEOUT_MS)));
       const all = new Map<string, ReportedConflict>();
@@ -54,7 +54,7 @@ export function operatorOf(
       const newest = [...all.values()].sort((a, b) => b.seenAtMs - a.seenAtMs).slice(0, limit);
       return { conflicts: newest.map(viewOf), count: all.size };
     },
-    close: async () => clients.forEach((client) => client.close()),
+    close: async () => [admin, ...clients].forEach((client) => client.close()),
   };
 }
 
@@ -64,18 +64,6 @@ async function answered<T>(asked: readonly Promise<T>[]): Promise<[T, ...T[]]> {
   const [first, ...rest] = ended.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   if (first !== undefined) return [first, ...rest];
   throw (ended[0] as PromiseRejectedResult | undefined)?.reason ?? retryableRefusal('UNAVAILABLE', 'No node is known.');
-}
-
-async function firstAnswering(clients: readonly AdminClient[]): Promise<AdminClient> {
-  return Promise.any(clients.map((client) => client.status(ASK_TIMEOUT_MS).then(() => client))).catch(
-    (error: unknown) => {
-      const { errors } = error as AggregateError;
-      throw (
-        errors.find(isAccessDenied) ??
-        retryableRefusal('UNAVAILABLE', 'No node answers, so the policy was not changed.')
-      );
-    },
-  );
 }
 
 function viewOf({ key, discarded, winner, certain, heldBy, seenAtMs }: ReportedConflict): ConflictView {

@@ -13,7 +13,7 @@ export function receiptLine(receipt: Receipt): string {
   if (receipt.mayDiverge === true) parts.push('may diverge: an unreachable replica may be taking writes');
   if (receipt.superseded) parts.push('superseded by a newer write');
   if (receipt.afterLatencyWrite)
-    parts.push('after a write at ONE: this key is linearizable again once it is written at QUORUM');
+    parts.push('last written without consensus: this key is linearizable again after its next consensus write');
   parts.push(`${serverMs.toFixed(1)} ms`);
   return parts.join(' · ');
 }

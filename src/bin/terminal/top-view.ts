@@ -1,9 +1,17 @@
 /** Renders the `fulcrum top` screen as lines of text. */
 import type { Figure, LevelTable } from '../../console/figure-types.js';
+import { ifEnoughSamples, SAMPLES_MIN } from '../../console/sample-size.js';
 import { milliseconds as latencyText } from '../../console/page/format.js';
-import type { ClusterLive } from '../../core/live/cluster-stats.js';
-import type { CounterfactualReads, Latency, LevelSample, ReadTraffic, Traffic } from '../../core/live/live-sample.js';
+import { livePolicyAgreement, type ClusterLive } from '../../core/live/cluster-stats.js';
+import type {
+  CounterfactualReads,
+  CounterfactualWrites,
+  LevelSample,
+  ReadTraffic,
+  Traffic,
+} from '../../core/live/live-sample.js';
 import { incompleteReads } from '../../core/live/unverified-reads.js';
+import { disagreementLines } from '../../core/policy-agreement.js';
 import { bytesText } from '../../edge/format-bytes.js';
 import { textTable } from './text-table.js';
 import type { Paint, Style } from './output.js';
@@ -15,6 +23,7 @@ export interface TopSnapshot extends ClusterLive {
 export function topView(live: TopSnapshot, style: Style, showsDetails: boolean): string[] {
   return [
     title(live, style),
+    ...disagreementLines(livePolicyAgreement(live)).map((line) => style.warning(line)),
     '',
     nodes(live, style),
     '',
@@ -29,10 +38,12 @@ export function topView(live: TopSnapshot, style: Style, showsDetails: boolean):
 
 function levelTable({ scope, headline, sides }: LevelTable, style: Style): string[] {
   const head = ['level', 'read latency', 'write latency', 'stale reads', 'success rate', 'linearizable'];
-  const tables = sides.flatMap(({ name, levels }) => {
-    const rows = levels.flatMap(({ level, rate, readLatency, writeLatency, stale, success, linearizable }) => {
-      const cells: Figure[] = [{ text: level, remark: rate }, readLatency, writeLatency, stale, success, linearizable];
-      return [cells.map(({ text }) => text), cells.map(({ remark }) => style.dim(remark))];
+  const tables = sides.flatMap(({ name, levels, transactions }) => {
+    const rows = [...levels, ...transactions].flatMap((row) => {
+      const { rate, readLatency, writeLatency, stale, success, linearizable } = row;
+      const text = 'level' in row ? row.level : row.name;
+      const cells: Figure[] = [{ text, remark: rate }, readLatency, writeLatency, stale, success, linearizable];
+      return [cells.map((cell) => cell.text), cells.map(({ remark }) => style.dim(remark))];
     });
     return [...(sides.length > 1 ? [style.warning(`Side ${name}`)] : []), textTable(head, rows, style)];
   });
@@ -49,12 +60,16 @@ function details(live: ClusterLive, style: Style): string[] {
   ];
 }
 
-function title({ cluster, policy, atMs, conflicts }: ClusterLive, { bold, dim, warning }: Style): string {
+function title(live: ClusterLive, { bold, dim, warning }: Style): string {
+  const { cluster, policy, atMs, conflicts } = live;
   if (policy === undefined) return `${bold('fulcrum top')}  ${warning('no node answers')}`;
   const settling = policy.settled ? 'settled' : warning(`settling, ${percent(policy.settlingProgress)} done here`);
   const now = conflicts.recordedNow > 0 ? warning(` (+${conflicts.recordedNow})`) : '';
   const time = new Date(atMs).toISOString().slice(11, 19);
-  return `${bold(cluster)}  policy ${bold(policy.policy)} (epoch ${policy.epoch}, ${settling}), default level ${policy.defaultLevel}, conflicts ${conflicts.kept}${now}  ${dim(`${time} UTC`)}`;
+  const state = livePolicyAgreement(live).policyDiffers
+    ? warning('mixed policies')
+    : `policy ${bold(policy.policy)} (epoch ${policy.epoch}, ${settling}), default level ${policy.defaultLevel}`;
+  return `${bold(cluster)}  ${state}, conflicts ${conflicts.kept}${now}  ${dim(`${time} UTC`)}`;
 }
 
 function section(name: string, what: string, { bold, dim }: Style): string[] {
@@ -102,7 +117,7 @@ function hints(live: ClusterLive, style: Style): string[] {
   return [`  ${style.warning('hints')}  ${kept.join(', ')}`];
 }
 
-function traffic({ levels }: ClusterLive, style: Style): string {
+function traffic({ levels, transactions = [] }: ClusterLive, style: Style): string {
   const row = (level: string, operation: string, one: Traffic, stale: string): string[] => [
     level,
     operation,
@@ -117,6 +132,8 @@ function traffic({ levels }: ClusterLive, style: Style): string {
     row(level, 'reads', reads, staleOfChecked(reads, style)),
     row('', 'writes', writes, ''),
   ]);
+  for (const { name, calls } of transactions)
+    if (calls.count > 0 || Object.keys(calls.errors).length > 0) rows.push(row('', name, calls, ''));
   return textTable(['level', '', 'per s', 'p50', 'p99', 'degraded', 'stale of checked', 'errors'], rows, style);
 }
 
@@ -135,14 +152,14 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
   const what = `${percent(all.share)} of the requests of the last ${all.windowSeconds} s: ${all.reads} reads, ${all.writes} writes`;
   const incomplete = incompleteReads(all);
   const rows = all.levels.map(({ level, reads, writes }, index) => {
-    const { predicted, calibrationError } = staleness[index]!;
+    const { reads: predictions, predicted, calibrationError } = staleness[index]!;
     return [
       level,
       ...readCells(reads, style),
-      latency(writes.latency),
+      latency(writes),
       failing(writes.asked, writes.answered, style),
-      incomplete > 0 ? 'unknown' : percent(predicted),
-      percent(calibrationError),
+      incomplete > 0 && all.reads >= SAMPLES_MIN ? 'unknown' : percent(ifEnoughSamples(predictions, predicted)),
+      percent(ifEnoughSamples(predictions, calibrationError)),
     ];
   });
   const replicas = all.replicas.map(({ node, reads }) => [
@@ -165,9 +182,10 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
 
 function readCells(reads: CounterfactualReads, style: Style): string[] {
   const { asked, answered, stale, staleShare, versionsBehind, msBehind } = reads;
-  const staleText = answered === 0 ? '-' : staleShare === undefined ? 'unknown' : `${stale} of ${answered}`;
+  if (answered < SAMPLES_MIN) return ['-', failing(asked, answered, style), '-', '-', '-'];
+  const staleText = staleShare === undefined ? 'unknown' : `${stale} of ${answered}`;
   return [
-    latency(reads.latency),
+    latency(reads),
     failing(asked, answered, style),
     stale > 0 ? style.warning(staleText) : staleText,
     versionsBehind.mean === undefined ? '-' : versionsBehind.mean.toFixed(1),
@@ -176,13 +194,13 @@ function readCells(reads: CounterfactualReads, style: Style): string[] {
 }
 
 function failing(asked: number, answered: number, style: Style): string {
-  if (asked === 0) return '-';
+  if (asked < SAMPLES_MIN) return '-';
   const share = percent(1 - answered / asked);
   return answered < asked ? style.bad(share) : share;
 }
 
-function latency({ p50Ms, p99Ms }: Latency): string {
-  return p50Ms === undefined ? '-' : `${milliseconds(p50Ms)} / ${milliseconds(p99Ms)}`;
+function latency({ answered, latency: { p50Ms, p99Ms } }: CounterfactualWrites): string {
+  return answered < SAMPLES_MIN ? '-' : `${milliseconds(p50Ms)} / ${milliseconds(p99Ms)}`;
 }
 
 function alarming(number: number, paint: Paint): string {

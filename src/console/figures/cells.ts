@@ -58,22 +58,24 @@ export function shareCell(part: number, total: number, remark: string): Figure |
   return total === 0 ? undefined : { text: percent(part / total), remark, value: part / total };
 }
 
+/** A receipt with `mayDiverge` does not count: the other side of a partition may have overwritten its result. */
 export function linearizableCell(metrics: LevelMetrics, expected: ExpectedGuarantee['guarantee']): Figure {
-  const { answered, guarantees } = metrics;
+  const { answered, guarantees, mayDiverge = 0 } = metrics;
   if (answered === 0) return NO_FIGURE;
   const receipts = Object.values(guarantees).reduce((sum, count) => sum + count, 0);
   const remark = weakerGuarantees(metrics, expected);
-  return shareCell(guarantees.linearizable ?? 0, receipts, remark) ?? unknown('not reported');
+  return shareCell((guarantees.linearizable ?? 0) - mayDiverge, receipts, remark) ?? unknown('not reported');
 }
 
 function weakerGuarantees(
-  { answered, degraded, afterLatencyWrites = 0, guarantees }: LevelMetrics,
+  { answered, degraded, mayDiverge = 0, afterLatencyWrites = 0, guarantees }: LevelMetrics,
   expected: string,
 ): string {
   if (degraded > 0) return `${percent(degraded / answered)} degraded`;
+  if (mayDiverge > 0) return `${percent(mayDiverge / answered)} may diverge`;
   const others = (['quorum', 'eventual'] as const).filter((name) => (guarantees[name] ?? 0) > 0).join(', ');
   if (others === expected) return `${expected}, as expected`;
-  if (afterLatencyWrites > 0) return 'others: quorum (last written at ONE)';
+  if (afterLatencyWrites > 0) return 'others: quorum (written without consensus)';
   return others === '' ? '' : `others: ${others}`;
 }
 

@@ -15,11 +15,16 @@ export function headlineOf(sides: readonly SideFigures[], measuredAt: 'node' | '
   return `Reads at ONE take ${one.text} at the ${place}${comparison}; ${cost}${evidence}.`;
 }
 
-function withoutReadsAtOne({ nodes, levels }: SideFigures): string {
+function withoutReadsAtOne({ nodes, levels, transactions }: SideFigures): string {
   if (nodes.length === 0) return 'No node is reporting statistics.';
-  const used = levels.filter(({ success }) => success.value !== undefined && success.isEstimate !== true);
-  if (used.length === 0) return 'There are no calls to compare. Run your application or the demo load.';
-  return `Calls that succeed: ${used.map(({ level, success }) => `${success.text} at ${level}`).join(', ')}.`;
+  const shares = [
+    ...levels
+      .filter(({ success }) => success.value !== undefined && success.isEstimate !== true)
+      .map(({ level, success }) => `${success.text} at ${level}`),
+    ...transactions.map(({ name, success }) => `${success.text} of ${name}`),
+  ];
+  if (shares.length === 0) return 'There are no calls to compare. Run your application or the demo load.';
+  return `Calls that succeed: ${shares.join(', ')}.`;
 }
 
 function partitionHeadline(sides: readonly SideFigures[]): string {
@@ -28,6 +33,10 @@ function partitionHeadline(sides: readonly SideFigures[]): string {
     const shares = used.map((side) => `${rowAt(side, level).success.text} on side ${side.name}`);
     if (used.length > 0) return `The cluster is partitioned. Calls that succeed at ${level}: ${shares.join(', ')}.`;
   }
+  const shares = sides.flatMap((side) =>
+    side.transactions.map(({ name, success }) => `${success.text} of ${name} on side ${side.name}`),
+  );
+  if (shares.length > 0) return `The cluster is partitioned. Calls that succeed: ${shares.join(', ')}.`;
   return 'The cluster is partitioned, and no side is receiving calls.';
 }
 

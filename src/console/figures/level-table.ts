@@ -1,9 +1,12 @@
 /** Chooses one figure for each cell of the level table: the measurement if there is one, otherwise an estimate. */
 import { LEVELS, type Level } from '../../core/level.js';
 import type { ClusterLive } from '../../core/live/cluster-stats.js';
+import { servesWithoutMajority } from '../../core/policy.js';
 import type { LevelMetrics } from '../api.js';
 import { expectedGuarantee } from '../guarantee-explanations.js';
 import type { LevelStats } from '../level-stats.js';
+import { plural } from '../page/format.js';
+import type { StaleShare } from '../stale-share.js';
 import type { TrafficStats } from '../traffic-stats.js';
 import { withZoneNames } from '../zones.js';
 import {
@@ -18,8 +21,9 @@ import {
   successCell,
   unknown,
 } from './cells.js';
-import type { Figure, LevelFigures, LevelTable, SideFigures } from '../figure-types.js';
+import type { Figure, LevelFigures, LevelTable, RowFigures, SideFigures } from '../figure-types.js';
 import { headlineOf } from './headline.js';
+import { ifEnoughSamples } from '../sample-size.js';
 
 interface TableSource {
   readonly live: ClusterLive;
@@ -32,9 +36,19 @@ export function trafficTable(source: TableSource): LevelTable {
   const { traffic } = source;
   const sides = perSide(source, (nodes) => {
     const metrics = traffic.summaryOf(nodes);
-    return LEVELS.map((level) =>
-      rowOf(source, level, metrics[level], sampledStaleCell(traffic.measuredStaleness(level, nodes))),
-    );
+    return {
+      levels: LEVELS.map((level) =>
+        sampledRowOf(
+          source,
+          level,
+          withPolicyRisk(source, nodes, metrics[level]),
+          traffic.measuredStaleness(level, nodes),
+        ),
+      ),
+      transactions: traffic
+        .transactionsOf(nodes)
+        .map(([name, calls]) => ({ name, ...transactionRowOf(withPolicyRisk(source, nodes, calls)) })),
+    };
   });
   const { seconds, sampledSeconds } = traffic;
   const scope = hasCalls(sides)
@@ -48,7 +62,10 @@ export function demoTable(source: TableSource, demo: LevelStats, nowMs: number):
   const sinceMs = source.traffic.sidesChangedAtMs;
   const sides = perSide(source, (nodes) => {
     const { levels } = demo.summary(nowMs, { nodes, sinceMs });
-    return LEVELS.map((level) => rowOf(source, level, levels[level], countedStaleCell(levels[level])));
+    const rows = LEVELS.map((level) =>
+      rowOf(source, level, withPolicyRisk(source, nodes, levels[level]), countedStaleCell(levels[level])),
+    );
+    return { levels: rows, transactions: [] };
   });
   const scope = `at the demo clients, last ${demo.summary(nowMs, { nodes: [], sinceMs }).seconds} s`;
   return { headline: headlineOf(sides, 'client'), scope: scope + silentNodes(source), sides };
@@ -56,25 +73,57 @@ export function demoTable(source: TableSource, demo: LevelStats, nowMs: number):
 
 function perSide(
   { traffic: { sides }, zones = new Map() }: TableSource,
-  rowsOf: (nodes: readonly string[] | undefined) => LevelFigures[],
+  rowsOf: (nodes: readonly string[] | undefined) => Pick<SideFigures, 'levels' | 'transactions'>,
 ): SideFigures[] {
-  if (sides.length === 0) return [{ nodes: [], name: '', levels: rowsOf(undefined) }];
-  return sides.map((nodes) => ({ nodes, name: withZoneNames(nodes, zones).join(' '), levels: rowsOf(nodes) }));
+  if (sides.length === 0) return [{ nodes: [], name: '', ...rowsOf(undefined) }];
+  return sides.map((nodes) => ({ nodes, name: withZoneNames(nodes, zones).join(' '), ...rowsOf(nodes) }));
 }
 
-function rowOf(source: TableSource, level: Level, metrics: LevelMetrics, stale: Figure | undefined): LevelFigures {
+function sampledRowOf(source: TableSource, level: Level, metrics: LevelMetrics, stale?: StaleShare): LevelFigures {
+  const sampled = stale?.sampled ?? 0;
+  return rowOf(source, level, metrics, ifEnoughSamples(sampled, sampledStaleCell(stale)), sampled);
+}
+
+function rowOf(source: TableSource, level: Level, metrics: LevelMetrics, stale?: Figure, sampled = 0): LevelFigures {
   const { policy, counterfactual } = source.live;
   const estimates: Estimates = metrics.answered === 0 && metrics.failed > 0 ? {} : estimatesOf(source, level);
   const readLatency = latencyCell(metrics.readLatency);
-  const unsampled = unknown(counterfactual.share === 0 ? 'sampling is off' : 'no read sampled');
   return {
     level,
     rate: rateText(metrics),
     readLatency: readLatency ?? estimates.readLatency ?? NO_FIGURE,
     writeLatency: latencyCell(metrics.writeLatency) ?? estimates.writeLatency ?? NO_FIGURE,
-    stale: stale ?? estimates.stale ?? (readLatency === undefined ? NO_FIGURE : unsampled),
+    stale:
+      stale ?? estimates.stale ?? (readLatency === undefined ? NO_FIGURE : unsampled(counterfactual.share, sampled)),
     success: successCell(metrics) ?? estimates.success ?? NO_FIGURE,
     linearizable: linearizableCell(metrics, expectedGuarantee(level, policy?.policy ?? 'PC/EC')),
+  };
+}
+
+function unsampled(share: number, sampled: number): Figure {
+  if (share === 0) return unknown('sampling is off');
+  return unknown(sampled === 0 ? 'no read sampled' : `only ${plural(sampled, 'read')} sampled`);
+}
+
+/** A side that still runs a PC policy does not set `mayDiverge`, although a side that runs PA accepts writes. */
+function withPolicyRisk(
+  { live }: TableSource,
+  side: readonly string[] | undefined,
+  metrics: LevelMetrics,
+): LevelMetrics {
+  const onPa = live.nodes.filter(({ policy }) => policy !== undefined && servesWithoutMajority(policy.policy));
+  const isAtRisk = side !== undefined && onPa.length > 0 && onPa.every(({ node }) => !side.includes(node!));
+  return isAtRisk ? { ...metrics, mayDiverge: metrics.guarantees.linearizable ?? 0 } : metrics;
+}
+
+function transactionRowOf(metrics: LevelMetrics): RowFigures {
+  return {
+    rate: rateText(metrics),
+    readLatency: latencyCell(metrics.readLatency) ?? NO_FIGURE,
+    writeLatency: latencyCell(metrics.writeLatency) ?? NO_FIGURE,
+    stale: NO_FIGURE,
+    success: successCell(metrics) ?? NO_FIGURE,
+    linearizable: linearizableCell(metrics, 'linearizable'),
   };
 }
 
@@ -84,19 +133,23 @@ type Estimates = Partial<Record<'readLatency' | 'writeLatency' | 'stale' | 'succ
 function estimatesOf({ live, traffic }: TableSource, level: Level): Estimates {
   if (traffic.sides.length > 1 || live.links.some(({ state }) => state !== 'alive')) return {};
   const { reads, writes } = live.counterfactual.levels[LEVELS.indexOf(level)]!;
-  const atNode = (figure: Figure | undefined): Figure | undefined => figure && { ...figure, remark: 'at the node' };
+  const latency = (sampled: typeof reads | typeof writes, remark: string): Figure | undefined => {
+    const figure = ifEnoughSamples(sampled.answered, latencyCell(sampled.latency));
+    return estimated(figure && { ...figure, remark });
+  };
   const [answered, asked] = [reads.answered + writes.answered, reads.asked + writes.asked];
+  const stale = traffic.estimatedStaleness(level);
   return {
-    readLatency: estimated(atNode(latencyCell(reads.latency))),
-    writeLatency: estimated(atNode(latencyCell(writes.latency))),
-    stale: estimated(sampledStaleCell(traffic.estimatedStaleness(level))),
-    success: estimated(shareCell(answered, asked, `${answered} of ${asked} sampled`)),
+    readLatency: latency(reads, 'at the node'),
+    writeLatency: latency(writes, 'plain writes, at the node'),
+    stale: estimated(ifEnoughSamples(stale?.sampled ?? 0, sampledStaleCell(stale))),
+    success: estimated(ifEnoughSamples(asked, shareCell(answered, asked, `${answered} of ${asked} sampled`))),
   };
 }
 
 function hasCalls(sides: readonly SideFigures[]): boolean {
-  return sides.some(({ levels }) =>
-    levels.some(({ success }) => success.value !== undefined && success.isEstimate !== true),
+  return sides.some(({ levels, transactions }) =>
+    [...levels, ...transactions].some(({ success }) => success.value !== undefined && success.isEstimate !== true),
   );
 }
 

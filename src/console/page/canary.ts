@@ -26,7 +26,8 @@ export class CanaryPanel {
         el('p', { class: 'hint' }, 'The check writes a key, so it runs only with the demo load.'),
       );
     }
-    const { claims, plain, operations, vouched, failed, seconds, explanation } = canary;
+    const { claims, plain, operations, vouched, mayDiverge, failed, seconds, explanation } = canary;
+    const warned = mayDiverge > 0 ? ` (${mayDiverge} of them may diverge)` : '';
     const [mark, text] = CLAIMS[claims];
     this.#root.replaceChildren(
       el('p', { class: `verdict ${claims}` }, el('i', { 'aria-hidden': 'true' }, mark), text),
@@ -34,7 +35,7 @@ export class CanaryPanel {
       el(
         'p',
         { class: 'hint' },
-        `${plural(operations, 'operation')} in ${seconds} s, ${vouched} claimed linearizable, ${failed} failed`,
+        `${plural(operations, 'operation')} in ${seconds} s, ${vouched} claimed linearizable${warned}, ${failed} failed`,
       ),
       ...(explanation === undefined ? [] : [el('p', { class: 'hint mono' }, explanation)]),
     );

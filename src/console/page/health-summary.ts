@@ -31,7 +31,7 @@ export class HealthSummary {
 
 /** Summarizes the current problems, injected faults first. Returns undefined if the cluster is healthy. */
 function problemOf(view: ConsoleView): string | undefined {
-  const { nodes, links, sides } = view;
+  const { cluster, nodes, links, sides } = view;
   const partition = sides.length > 1 ? faultsNow(view).find((label) => label.includes(' | ')) : undefined;
   // During a partition, unready nodes and lost links are expected, so they are not listed.
   const isUnhealthy = ({ state }: NodeView): boolean =>
@@ -40,6 +40,7 @@ function problemOf(view: ConsoleView): string | undefined {
   const lost = links.filter(({ a, b, state }) => state === 'lost' && isUp(a) && isUp(b));
   const parts = [
     ...faultsNow(view).map((label) => (label === partition ? `Partition: ${label}` : label)),
+    ...(cluster.policyDiffers && !cluster.settling ? ['The nodes disagree on the policy'] : []),
     ...nodes.filter(isUnhealthy).map(({ id, state }) => `${id} is ${state.replace('-', ' ')}`),
     ...(partition === undefined ? lost.map(({ a, b }) => `${a}—${b} cannot reach each other`) : []),
   ];

@@ -1,7 +1,7 @@
 /** Table that compares the consistency levels by latency, staleness and success rate, on shared axes. */
 import type { Level } from '../../core/level.js';
 import type { ConsoleView, CounterfactualView, ExpectedGuarantee, LevelMetrics, PerLevel } from '../api.js';
-import type { LevelFigures, SideFigures } from '../figure-types.js';
+import type { RowFigures, SideFigures } from '../figure-types.js';
 import { byId, el, setChildren, setText } from './dom.js';
 import { milliseconds, percent, plural } from './format.js';
 import { latencyPosition, Meter } from './meter.js';
@@ -28,8 +28,9 @@ export class Levels {
   show(view: ConsoleView, source: Source): void {
     const { figures, promises, levels } = source === 'demo' ? view : view.traffic;
     this.#layOut(figures.sides, source);
-    for (const [side, rows] of this.#rows.entries())
-      for (const [index, row] of rows.entries()) row.show(figures.sides[side]!.levels[index]!, view.cluster.replicas);
+    for (const [side, { levels: byLevel, transactions }] of figures.sides.entries())
+      for (const [index, row] of [...byLevel, ...transactions].entries())
+        this.#rows[side]![index]!.show(row, view.cluster.replicas);
     setText(byId('levels-note'), figures.scope);
     setText(byId('trade-off'), figures.headline);
     setChildren(
@@ -43,12 +44,12 @@ export class Levels {
   }
 
   #layOut(sides: readonly SideFigures[], source: Source): void {
-    const layout = JSON.stringify([source, sides.map(({ name }) => name)]);
+    const layout = JSON.stringify([source, sides.map((side) => [side.name, rowNames(side)])]);
     if (layout === this.#layout) return;
     this.#layout = layout;
     const place = source === 'demo' ? 'client' : 'node';
     const captions = COLUMNS.map(({ kind, caption }) => (kind === 'latency' ? `${place} ${caption}` : caption));
-    this.#rows = sides.map(() => LEVELS.map((level) => new Row(level, captions)));
+    this.#rows = sides.map((side) => rowNames(side).map((name) => new Row(name, captions)));
     const groups = sides.map(({ name, nodes }, index) => {
       const title = el('span', { role: 'rowheader' }, `Side ${name} (${plural(nodes.length, 'node')})`);
       return el(
@@ -70,24 +71,33 @@ export class Levels {
   }
 }
 
+type RowName = Level | SideFigures['transactions'][number]['name'];
+
+function rowNames({ transactions }: SideFigures): RowName[] {
+  return [...LEVELS, ...transactions.map(({ name }) => name)];
+}
+
 class Row {
   readonly root;
   readonly #copies = el('small');
   readonly #rate = el('small', { class: 'rate' });
   readonly #meters: readonly Meter[];
+  readonly #level: Level;
 
-  constructor(level: Level, captions: readonly string[]) {
+  constructor(title: RowName, captions: readonly string[]) {
+    // Commits and snapshots wait for a majority, and the charts draw them with QUORUM.
+    this.#level = LEVELS.find((level) => level === title) ?? 'QUORUM';
     this.#meters = COLUMNS.map(({ kind, name }, index) => new Meter(kind, name, captions[index]!));
     this.root = el(
       'div',
-      { class: `row level-${level}`, role: 'row', 'data-level': level },
-      el('span', { class: 'level', role: 'rowheader' }, el('strong', {}, level), this.#copies, this.#rate),
+      { class: `row level-${this.#level}`, role: 'row', 'data-level': title },
+      el('span', { class: 'level', role: 'rowheader' }, el('strong', {}, title), this.#copies, this.#rate),
       ...this.#meters.map(({ root }) => root),
     );
   }
 
-  show(figures: LevelFigures, replicas: number): void {
-    const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[figures.level];
+  show(figures: RowFigures, replicas: number): void {
+    const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[this.#level];
     setText(this.#copies, `${needed} of ${replicas} copies`);
     setText(this.#rate, figures.rate.replace(', ', '\n'));
     for (const [index, { name }] of COLUMNS.entries()) this.#meters[index]!.show(figures[name]);
@@ -104,14 +114,16 @@ function reasonsIn(promises: PerLevel<ExpectedGuarantee>): Map<string, Level[]> 
 }
 
 function detailsOf({ errors, staleVersions, staleMs }: LevelMetrics, estimate: CounterfactualView): string {
-  const { asked, answeredShare = 0, p50, staleShare, predictedStaleShare, calibrationError } = estimate;
-  const answered = Math.round(asked * answeredShare);
+  const { asked, answeredShare, p50, staleShare, predictedStaleShare, calibrationError } = estimate;
+  const answered = Math.round(asked * (answeredShare ?? 0));
   const codes = Object.entries(errors).map(([code, count]) => `${count} ${code}`);
   const sentences = [
     codes.length > 0 && `Errors, including retried ones: ${codes.join(', ')}.`,
     staleVersions !== undefined &&
       `Stale reads were ${plural(Math.round(staleVersions), 'version')} and ${milliseconds(staleMs)} behind.`,
-    `Of ${plural(asked, 'sampled read')} at any level, ${answered} reached this many replicas.`,
+    answeredShare === undefined
+      ? `Too few reads were sampled for an estimate (${asked}).`
+      : `Of ${plural(asked, 'sampled read')} at any level, ${answered} reached this many replicas.`,
     p50 !== undefined && `Their median was ${milliseconds(p50)} at the node.`,
     staleShare !== undefined && `${Math.round(staleShare * answered)} would have been stale.`,
     predictedStaleShare !== undefined &&

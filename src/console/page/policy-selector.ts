@@ -13,6 +13,8 @@ const ROWS: readonly { readonly side: string; readonly policies: readonly [Polic
 export class PolicySelector {
   readonly #note = byId('policy-note');
   readonly #choices = new Map<Policy, HTMLButtonElement>();
+  /** Names the nodes that run each policy, while they disagree. */
+  readonly #nodeLists = new Map<Policy, HTMLElement>();
 
   constructor(choose: (policy: Policy) => void) {
     const root = byId('quadrant');
@@ -21,7 +23,9 @@ export class PolicySelector {
       for (const [index, policy] of policies.entries()) {
         const cell = button('', () => choose(policy), { class: 'choice', role: 'radio', 'data-policy': policy });
         set(cell, { 'aria-label': `${policy}. ${side}. Else ${COLUMNS[index]!}` });
-        cell.append(el('strong', {}, policy), el('span', {}, `else ${COLUMNS[index]!}`));
+        const nodeList = el('b', { hidden: true });
+        cell.append(el('strong', {}, policy), el('span', {}, `else ${COLUMNS[index]!}`), nodeList);
+        this.#nodeLists.set(policy, nodeList);
         this.#choices.set(policy, cell);
         root.append(cell);
       }
@@ -29,12 +33,16 @@ export class PolicySelector {
     root.addEventListener('keydown', (event) => this.#move(event));
   }
 
-  show({ cluster }: ConsoleView): void {
+  show(view: ConsoleView): void {
+    const { policy: newest, policyDiffers, nodesByPolicy } = view.cluster;
     for (const [policy, cell] of this.#choices) {
-      const isChosen = policy === cluster.policy;
-      set(cell, { 'aria-checked': String(isChosen), tabindex: isChosen ? 0 : -1 });
+      const ids = policyDiffers ? nodesByPolicy[policy] : undefined;
+      set(cell, { 'aria-checked': String(policy === newest && !policyDiffers), tabindex: policy === newest ? 0 : -1 });
+      cell.classList.toggle('partial', ids !== undefined);
+      set(this.#nodeLists.get(policy)!, { hidden: ids === undefined });
+      setText(this.#nodeLists.get(policy)!, ids === undefined ? '' : `on ${ids.join(', ')}`);
     }
-    setText(this.#note, cluster.settling ? 'policy is changing: requests are not linearizable yet' : '');
+    setText(this.#note, noteOf(view));
   }
 
   /** Arrow keys only move the focus. Selecting needs Enter or Space, because a policy change is expensive. */
@@ -49,4 +57,12 @@ export class PolicySelector {
     event.preventDefault();
     next.focus();
   }
+}
+
+function noteOf({ cluster: { settling, policyDiffers, nodesByPolicy }, nodes }: ConsoleView): string {
+  if (settling) return 'policy is changing: requests are not linearizable yet';
+  if (policyDiffers) return 'the nodes disagree: choose one to tell them all';
+  const known = Object.values(nodesByPolicy).flat();
+  const unknown = nodes.map(({ id }) => id).filter((id) => !known.includes(id));
+  return known.length > 0 && unknown.length > 0 ? `unknown on ${unknown.join(', ')}: no answer` : '';
 }

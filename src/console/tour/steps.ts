@@ -185,13 +185,13 @@ function outcomeOf(what: string, outcome: { readonly receipt: Receipt } | Fulcru
     const who = missing.length > 0 ? `; missing: ${missing.join(', ')}` : '';
     return warning(`${what} is refused after ${timeText(ms)}: ${code}, ${meaning}${who}.`, { code, definite, ms });
   }
-  const { guarantee, degraded } = outcome.receipt;
+  const { guarantee, degraded, mayDiverge = false } = outcome.receipt;
   const text = `${what} succeeds after ${timeText(ms)}: ${agreement(outcome.receipt)}.`;
-  return fact(text, { guarantee, degraded, ms }, degraded);
+  return fact(text, { guarantee, degraded, mayDiverge, ms }, degraded || mayDiverge);
 }
 
-function agreement({ guarantee, acks, required, degraded, replicas }: Receipt): string {
-  const weak = degraded ? ', degraded' : '';
+function agreement({ guarantee, acks, required, degraded, mayDiverge, replicas }: Receipt): string {
+  const weak = degraded ? ', degraded' : mayDiverge === true ? ' but may diverge' : '';
   return `${guarantee}${weak}, ${acks} of ${required} required replicas (${replicas.join(', ')})`;
 }
 

@@ -1,21 +1,24 @@
 /** Merges the nodes' latest one-second samples into cluster-wide statistics. */
 import { mergeLatencies } from './latency-counts.js';
 import { LEVELS } from '../level.js';
-import type {
-  Behind,
-  Counterfactual,
-  CounterfactualReads,
-  CounterfactualWrites,
-  LevelSample,
-  LiveConflicts,
-  LiveHints,
-  LiveLink,
-  LivePolicy,
-  LiveRepair,
-  LiveSample,
-  ReadTraffic,
-  StalenessEstimate,
-  Traffic,
+import { policyAgreement, type PolicyAgreement } from '../policy-agreement.js';
+import {
+  TRANSACTION_CALLS,
+  type Behind,
+  type Counterfactual,
+  type CounterfactualReads,
+  type CounterfactualWrites,
+  type LevelSample,
+  type LiveConflicts,
+  type LiveHints,
+  type LiveLink,
+  type LivePolicy,
+  type LiveRepair,
+  type LiveSample,
+  type ReadTraffic,
+  type StalenessEstimate,
+  type Traffic,
+  type TransactionSample,
 } from './live-sample.js';
 import { sumCounts } from './sum-counts.js';
 import { reachesAllPeers, trafficIn, withoutUnknownShares } from './unverified-reads.js';
@@ -29,6 +32,8 @@ export interface ClusterLive {
   readonly policy: LivePolicy | undefined;
   readonly nodes: readonly NodeLive[];
   readonly levels: readonly LevelSample[];
+  /** Commits and snapshots, which `levels` does not include. */
+  readonly transactions?: readonly TransactionSample[] | undefined;
   readonly counterfactual: Counterfactual;
   /**
    * Predicted and measured stale read rates per consistency level, averaged over the nodes and weighted by read count.
@@ -48,6 +53,8 @@ export interface NodeLive {
   /** `silent` if the node has sent no recent sample. Silent nodes are left out of the totals. */
   readonly state: 'up' | 'silent';
   readonly ready: boolean;
+  /** Undefined if the node is silent. */
+  readonly policy?: LivePolicy | undefined;
   readonly uptimeSeconds: number | undefined;
   readonly inFlightRequests: number | undefined;
   readonly repair: LiveRepair | undefined;
@@ -81,6 +88,7 @@ export function clusterLive(watched: readonly Watched[]): ClusterLive {
     policy: furthest?.policy,
     nodes: watched.map(nodeLive),
     levels: mergedLevels(samples.map(trafficIn)),
+    transactions: mergedTransactions(samples),
     ...withoutUnknownShares(sampled, samples.every(reachesAllPeers)),
     links: samples.flatMap(({ node, links }) => links.map((link) => ({ node, ...link }))),
     hints: samples.flatMap(({ node, hints }) => hints.map((hint) => ({ node, ...hint }))),
@@ -90,6 +98,10 @@ export function clusterLive(watched: readonly Watched[]): ClusterLive {
       recordedNow: sum(samples, ({ conflicts }) => conflicts.recordedNow),
     },
   };
+}
+
+export function livePolicyAgreement({ nodes }: ClusterLive): PolicyAgreement {
+  return policyAgreement(nodes.map(({ node, address, policy }) => [node ?? address, policy?.policy]));
 }
 
 /**
@@ -106,6 +118,7 @@ function nodeLive({ address, node, sample }: Watched): NodeLive {
     node: sample?.node ?? node,
     state: sample === undefined ? 'silent' : 'up',
     ready: sample?.ready === true,
+    policy: sample?.policy,
     uptimeSeconds: sample?.uptimeSeconds,
     inFlightRequests: sample?.inFlightRequests,
     repair: sample?.repair,
@@ -148,7 +161,19 @@ export function mergedTraffic(traffic: readonly Traffic[]): Traffic {
     errors: sumCounts(traffic.map((one) => one.errors)),
     guarantees: sumCounts(traffic.map((one) => one.guarantees)),
     degraded: sum(traffic, (one) => one.degraded),
+    mayDiverge: sum(traffic, (one) => one.mayDiverge ?? 0),
+    afterLatencyWrites: traffic.some((one) => one.afterLatencyWrites === undefined)
+      ? undefined
+      : sum(traffic, (one) => one.afterLatencyWrites!),
   };
+}
+
+/** Merges the commits and snapshots of several nodes or seconds. */
+export function mergedTransactions(samples: readonly LiveSample[]): TransactionSample[] {
+  return TRANSACTION_CALLS.map((name) => {
+    const parts = samples.flatMap(({ transactions = [] }) => transactions.filter((one) => one.name === name));
+    return { name, calls: mergedTraffic(parts.map(({ calls }) => calls)), retries: sum(parts, (one) => one.retries) };
+  });
 }
 
 function mergedCounterfactual(parts: readonly Counterfactual[]): Counterfactual {

@@ -29,6 +29,8 @@ export interface LiveSample {
   readonly policy: LivePolicy;
   /** Traffic statistics for each consistency level, in the order ONE, QUORUM, ALL. */
   readonly levels: readonly LevelSample[];
+  /** Commits and snapshots, in that order. Nodes of release 0.3 count them as writes at QUORUM instead. */
+  readonly transactions?: readonly TransactionSample[] | undefined;
   readonly counterfactual: Counterfactual;
   /** Staleness estimates for ONE, QUORUM and ALL. */
   readonly staleness: readonly StalenessEstimate[];
@@ -63,6 +65,17 @@ export interface LevelSample {
   readonly coordinatedReads?: number | undefined;
 }
 
+export const TRANSACTION_CALLS = ['commits', 'snapshots'] as const;
+export type TransactionCall = (typeof TRANSACTION_CALLS)[number];
+
+/** Calls on several keys. They always use a majority, so they belong to no level. */
+export interface TransactionSample {
+  readonly name: TransactionCall;
+  readonly calls: Traffic;
+  /** Calls that an SDK sent again after an error. */
+  readonly retries: number;
+}
+
 export interface Traffic {
   /** The number of successful requests. */
   readonly count: number;
@@ -75,6 +88,13 @@ export interface Traffic {
   readonly degraded: number;
   /** Receipts by guarantee. Nodes of release 0.1 do not count them. */
   readonly guarantees?: Readonly<Partial<Record<Guarantee, number>>> | undefined;
+  /**
+   * Receipts that say `linearizable` but have `mayDiverge`. They are part of `guarantees`. Nodes before release 0.4
+   * omit this field and the next.
+   */
+  readonly mayDiverge?: number | undefined;
+  /** Receipts with `afterLatencyWrite`. */
+  readonly afterLatencyWrites?: number | undefined;
 }
 
 export interface ReadTraffic extends Traffic {
@@ -98,7 +118,8 @@ export interface Latency {
 
 /**
  * The latency and staleness that requests would have had at each level. For a sampled read, the
- * coordinator queries all replicas. For a sampled write, it times every replica's acknowledgement.
+ * coordinator queries all replicas. For a sampled write, it times every replica's acknowledgement. Requests that
+ * need a majority at every level are not sampled.
  */
 export interface Counterfactual {
   /** The fraction of requests sampled, from 0 (disabled) to 1. */

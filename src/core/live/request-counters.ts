@@ -1,20 +1,17 @@
 /** Counts requests by operation, level and outcome: totals for metrics, and per-second counts for live statistics. */
 import type { ErrorCode } from '../errors.js';
 import { LEVELS, perLevel, type Level } from '../level.js';
-import type { Guarantee, OperationKind, ReceiptShape } from '../receipt.js';
+import type { OperationKind, ReceiptShape } from '../receipt.js';
 import type { Reply } from '../request.js';
-import { LatencyCounts } from './latency-counts.js';
-import type { LevelSample, Traffic } from './live-sample.js';
+import { TRANSACTION_CALLS, type LevelSample, type TransactionCall, type TransactionSample } from './live-sample.js';
 import { LATENCY_BOUNDS_SECONDS, type RequestStats } from './node-stats.js';
-import { sumCounts } from './sum-counts.js';
+import { TrafficCounter } from './traffic-counter.js';
 
 class Cell {
   #count = 0;
   #degraded = 0;
   #secondsSum = 0;
   readonly #buckets = new Array<number>(LATENCY_BOUNDS_SECONDS.length + 1).fill(0);
-  /** Client requests in the current second. */
-  readonly now = { latency: new LatencyCounts(), degraded: 0, guarantees: noGuarantees() };
 
   constructor(
     readonly operation: OperationKind,
@@ -22,18 +19,13 @@ class Cell {
     readonly outcome: 'ok' | ErrorCode,
   ) {}
 
-  add(receipt: ReceiptShape | undefined, seconds: number, isFromClient: boolean): void {
-    const isDegraded = receipt?.degraded === true;
+  add(receipt: ReceiptShape | undefined, seconds: number): void {
     this.#count += 1;
     this.#secondsSum += seconds;
-    if (isDegraded) this.#degraded += 1;
+    if (receipt?.degraded === true) this.#degraded += 1;
     let bucket = 0;
     while (bucket < LATENCY_BOUNDS_SECONDS.length && seconds > LATENCY_BOUNDS_SECONDS[bucket]!) bucket += 1;
     this.#buckets[bucket]! += 1;
-    if (!isFromClient) return;
-    this.now.latency.record(seconds * 1_000);
-    if (isDegraded) this.now.degraded += 1;
-    if (receipt !== undefined) this.now.guarantees[receipt.guarantee] += 1;
   }
 
   stats(): RequestStats {
@@ -48,16 +40,32 @@ export class RequestCounters {
   calls = 0;
   /** Further counts of the current second, as defined in {@link LevelSample}. */
   events = noEvents();
+  transactionRetries = { commits: 0, snapshots: 0 };
   readonly #cells = new Map<string, Cell>();
   #last: Cell | undefined;
   /** Reads checked for staleness in the current second, by level. */
   #checked = noneChecked();
+  readonly #levels = perLevel(() => ({ reads: new TrafficCounter(), writes: new TrafficCounter() }));
+  readonly #transactions = { commits: new TrafficCounter(), snapshots: new TrafficCounter() };
 
-  /** @param isFromClient - false for the node's own requests, which live samples leave out */
-  add(operation: OperationKind, level: Level, reply: Reply, seconds: number, isFromClient: boolean): void {
-    if (isFromClient) this.calls += 1;
+  /**
+   * @param isFromClient - false for the node's own requests, which live samples leave out
+   * @param call - set for a transaction, which live samples count by this name instead of by level
+   */
+  add(
+    operation: OperationKind,
+    level: Level,
+    reply: Reply,
+    seconds: number,
+    isFromClient: boolean,
+    call?: TransactionCall,
+  ): void {
     const cell = this.#cell(operation, level, reply.kind === 'error' ? reply.error.code : 'ok');
-    cell.add('receipt' in reply ? reply.receipt : undefined, seconds, isFromClient);
+    cell.add('receipt' in reply ? reply.receipt : undefined, seconds);
+    if (!isFromClient) return;
+    this.calls += 1;
+    if (call !== undefined) this.#transactions[call].add(reply, seconds);
+    else (operation === 'get' ? this.#levels[level].reads : this.#levels[level].writes).add(reply, seconds);
   }
 
   checked(level: Level, isStale: boolean): void {
@@ -76,28 +84,30 @@ export class RequestCounters {
 
   /** Returns the client traffic of the current interval, which lasted `seconds`. */
   second(seconds: number): LevelSample[] {
-    return LEVELS.map((level) => {
-      const cells = [...this.#cells.values()].filter((cell) => cell.level === level);
-      const reads = cells.filter(({ operation }) => operation === 'get');
-      const writes = cells.filter(({ operation }) => operation !== 'get');
-      return {
-        level,
-        reads: { ...traffic(reads, seconds), ...this.#checked[level] },
-        writes: traffic(writes, seconds),
-        ...this.events[level],
-      };
-    });
+    return LEVELS.map((level) => ({
+      level,
+      reads: { ...this.#levels[level].reads.traffic(seconds), ...this.#checked[level] },
+      writes: this.#levels[level].writes.traffic(seconds),
+      ...this.events[level],
+    }));
+  }
+
+  /** Returns the commits and snapshots of the current interval. */
+  transactions(seconds: number): TransactionSample[] {
+    return TRANSACTION_CALLS.map((name) => ({
+      name,
+      calls: this.#transactions[name].traffic(seconds),
+      retries: this.transactionRetries[name],
+    }));
   }
 
   /** Resets the per-second counters. */
   next(): void {
     this.#checked = noneChecked();
     this.events = noEvents();
-    for (const { now } of this.#cells.values()) {
-      now.latency.clear();
-      now.degraded = 0;
-      now.guarantees = noGuarantees();
-    }
+    this.transactionRetries = { commits: 0, snapshots: 0 };
+    for (const counters of [...Object.values(this.#levels), this.#transactions])
+      for (const counter of Object.values(counters)) counter.clear();
   }
 
   #cell(operation: OperationKind, level: Level, outcome: 'ok' | ErrorCode): Cell {
@@ -111,36 +121,10 @@ export class RequestCounters {
   }
 }
 
-/** Sums per-second request counters into one traffic summary. CONDITION_FAILED counts as a success. */
-function traffic(cells: readonly Cell[], seconds: number): Traffic {
-  const latency = new LatencyCounts();
-  const errors: Record<string, number> = {};
-  let degraded = 0;
-  for (const { outcome, now } of cells)
-    if (outcome === 'ok' || outcome === 'CONDITION_FAILED') {
-      latency.add(now.latency);
-      degraded += now.degraded;
-    } else if (now.latency.count > 0) errors[outcome] = (errors[outcome] ?? 0) + now.latency.count;
-  const { count } = latency;
-  const guarantees = sumCounts(cells.filter(({ outcome }) => outcome === 'ok').map(({ now }) => now.guarantees));
-  return {
-    count,
-    perSecond: seconds > 0 ? count / seconds : 0,
-    latency: latency.latency(),
-    errors,
-    degraded,
-    guarantees,
-  };
-}
-
 function noneChecked(): Record<Level, { checked: number; stale: number; unverified: number }> {
   return perLevel(() => ({ checked: 0, stale: 0, unverified: 0 }));
 }
 
 function noEvents(): Record<Level, { retries: number; scanPages: number; coordinatedReads: number }> {
   return perLevel(() => ({ retries: 0, scanPages: 0, coordinatedReads: 0 }));
-}
-
-function noGuarantees(): Record<Guarantee, number> {
-  return { linearizable: 0, quorum: 0, eventual: 0 };
 }

@@ -1,7 +1,8 @@
 /** Live statistics of a node: counters for metrics, and one sample per second for subscribers. */
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
+import { isReserved } from '../../core/idempotency-record.js';
 import type { Level } from '../../core/level.js';
-import type { LiveSample } from '../../core/live/live-sample.js';
+import type { LiveSample, TransactionCall } from '../../core/live/live-sample.js';
 import type { LiveStats, NodeState, RequestStats } from '../../core/live/node-stats.js';
 import { RequestCounters } from '../../core/live/request-counters.js';
 import { Watchers, type LiveWatcher } from '../../core/live/watchers.js';
@@ -74,7 +75,9 @@ export class LiveStatsCollector implements LiveSource {
   /** Counts a client's retry. Returns the request without its retry flag, which a peer may not support. */
   received(request: Request, policy: Policy): Request {
     if (request.isRetry !== true) return request;
-    if (!isRangeRequest(request)) this.#requests.events[request.level ?? defaultLevel(policy)].retries += 1;
+    const call = transactionCallOf(request);
+    if (call !== undefined) this.#requests.transactionRetries[call] += 1;
+    else if (!isRangeRequest(request)) this.#requests.events[request.level ?? defaultLevel(policy)].retries += 1;
     return { ...request, isRetry: undefined };
   }
 
@@ -85,7 +88,8 @@ export class LiveStatsCollector implements LiveSource {
   /** Called before this node coordinates a read. */
   reading(pending: PendingRequest<GetRequest>): void {
     const { origin } = pending.source;
-    if (origin === 'self' || isInternalRequest(pending.request, origin)) return;
+    // Neither a reserving read nor a read of a reserved key can choose its level.
+    if (origin === 'self' || pending.request.reservation !== undefined || isReserved(pending.key)) return;
     this.#requests.events[pending.level].coordinatedReads += 1;
     this.#counterfactuals.reading(pending);
   }
@@ -97,8 +101,10 @@ export class LiveStatsCollector implements LiveSource {
     if (isInternalRequest(pending.request, origin)) return;
     const { clock, self } = this.#deps.context;
     // A forwarded request is counted by the node that received it first.
-    if (origin !== 'peer')
-      this.#requests.add(operation, level, reply, (clock.monotonicMs() - startedMs) / 1_000, origin === 'client');
+    if (origin !== 'peer') {
+      const seconds = (clock.monotonicMs() - startedMs) / 1_000;
+      this.#requests.add(operation, level, reply, seconds, origin === 'client', transactionCallOf(pending.request));
+    }
     // A forwarded request is sampled by the node that coordinated it.
     const isCoordinator =
       reply.kind === 'mutated' ? reply.receipt.coordinator === self.node : replicas.includes(self.node);
@@ -115,7 +121,7 @@ export class LiveStatsCollector implements LiveSource {
   /** Records a request that was rejected before it was executed. */
   refused(request: GetRequest | MutateRequest, level: Level, reply: Reply, origin: Origin): void {
     if (origin === 'peer' || isInternalRequest(request, origin)) return;
-    this.#requests.add(operationKind(request), level, reply, 0, origin === 'client');
+    this.#requests.add(operationKind(request), level, reply, 0, origin === 'client', transactionCallOf(request));
   }
 
   timed(write: WriteToTime): SampledWrite | undefined {
@@ -185,6 +191,7 @@ export class LiveStatsCollector implements LiveSource {
       inFlightRequests,
       policy: { ...policyState, defaultLevel: defaultLevel(policyState.policy) },
       levels: this.#requests.second(seconds),
+      transactions: this.#requests.transactions(seconds),
       ...this.#counterfactuals.log.sample(share, nowMs),
       links: peers.map(({ id, verdict, phi, heardMsAgo, roundTripMs, clockOffsetMs, queuedBytes }) => {
         return { peer: id, state: verdict, phi, heardMsAgo, roundTripMs, clockOffsetMs, queuedBytes };
@@ -203,4 +210,12 @@ function isInternalRequest(request: GetRequest | MutateRequest, origin: Origin):
   if (origin === 'client') return false;
   if (request.kind === 'mutate' && isStep(request.operation.mutation)) return true;
   return request.key === USERS_KEY || slotNumber(request.key) !== undefined;
+}
+
+/** Returns the name under which a transaction is counted. The look-up of an outcome counts as a write, as for one key. */
+function transactionCallOf(request: Request): TransactionCall | undefined {
+  if (request.kind !== 'mutate') return undefined;
+  const { mutation } = request.operation;
+  if (mutation.kind !== 'transaction' || mutation.action === 'resolve') return undefined;
+  return mutation.action === 'snapshot' ? 'snapshots' : 'commits';
 }

@@ -64,7 +64,9 @@ export class PolicyChange {
     if (awaited.length > 0) this.#announce(awaited);
     else if (!this.#manager.policyState.settled) this.#settle();
     else {
-      this.#end({ ...this.#progress(), phase: 'done', waitingFor: [], settledShare: 1 });
+      const { context, ring } = this.#deps;
+      const waitingFor = ring.othersThan(context.self.node).filter((peer) => !this.#hasAdopted(peer));
+      this.#end({ ...this.#progress(), phase: 'done', waitingFor, settledShare: 1 });
       return;
     }
     this.#notify(this.#progress());
@@ -80,6 +82,11 @@ export class PolicyChange {
     const peers = ring.othersThan(context.self.node);
     const unheard = peers.filter((peer) => !this.#announced.has(peer));
     return this.#manager.policyState.settled ? unheard.filter((peer) => context.links.reachable(peer)) : unheard;
+  }
+
+  /** A peer that has passed the barrier has the policy, even if it missed the last announcement. */
+  #hasAdopted(peer: string): boolean {
+    return this.#announced.has(peer) || this.#settled.has(peer);
   }
 
   /** Ends this change, and returns true, if a concurrent change with a higher epoch has replaced it. */

@@ -114,8 +114,9 @@ export class PolicyManager {
     const { ring, context } = this.#deps;
     const peers = this.#peers;
     const isResumed = policy === this.#state.policy;
+    const unreachable = peers.filter((peer) => !context.links.reachable(peer));
     if (isResumed && this.#state.settled) {
-      report(this.#ended('done'));
+      report({ ...this.#ended('done'), waitingFor: unreachable });
       return;
     }
     if (isResumed && this.#change?.isRunning === true) {
@@ -127,7 +128,6 @@ export class PolicyManager {
       return report({ ...this.#ended('refused'), reason });
     }
     const hasBarrier = isResumed || needsBarrier(this.#state, policy);
-    const unreachable = peers.filter((peer) => !context.links.reachable(peer));
     if (hasBarrier && unreachable.length > 0) {
       report({ ...this.#ended('refused'), waitingFor: unreachable, reason: needsAll(policy, unreachable) });
       return;

@@ -49,7 +49,7 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
     if (outcome.kind !== 'applied' || !replica.promiseFirst(message)) return false;
     const required = majority(replicas.length);
     const decided = readsState(operation.mutation) || name !== null;
-    this.timed ??= timed({ replicas, required, startedMs });
+    if (!decided) this.timed ??= timed({ replicas, required, startedMs });
     this.add({
       pending,
       required,

@@ -12,7 +12,7 @@ import { catchUp, SlowPath } from './slow-path.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 import { includesOwnerWrite } from '../../core/register/owner-path.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { isStep } from '../../core/register/operation.js';
+import { isStep, readsState } from '../../core/register/operation.js';
 import type { Intent } from '../../core/register/intent.js';
 import { BLOCKED } from '../../core/transaction/transaction-replies.js';
 
@@ -179,7 +179,7 @@ export class MutationCall implements QueuedCall, Ticking {
       replicas: this.#replicas,
       operations: () => members.map(({ pending }) => pending.request.operation),
       mayHaveApplied: members.map(({ mayHaveApplied }) => mayHaveApplied),
-      startedMs: Math.min(...members.map(({ pending }) => pending.startedMs)),
+      startedMs: members.every(isPlainWrite) ? Math.min(...members.map(({ pending }) => pending.startedMs)) : undefined,
       waitForAll: members.some(({ pending, degraded }) => pending.level === 'ALL' && !degraded),
       deadlineMs: Infinity,
     };
@@ -281,4 +281,9 @@ function includedOutcome({ ownerOutcome, pending }: Member, proposer: Proposer):
   return includesOwnerWrite(proposer.chosen.state, ownerOutcome.version)
     ? { ...ownerOutcome, replayed: true }
     : undefined;
+}
+
+/** Whether the write could also run without consensus. Only such writes are sampled to compare the levels. */
+function isPlainWrite({ pending: { request } }: Member): boolean {
+  return !readsState(request.operation.mutation) && request.name === null;
 }

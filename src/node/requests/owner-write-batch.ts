@@ -57,9 +57,10 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return this.#refuseIfTooOld(pending, terms);
-    this.timed ??= timed({ replicas, required: requiredReplicas(level, replicas.length), startedMs });
     const { weak } = write.outcome;
     const decided = readsState(operation.mutation) || name !== null;
+    // A write that needs consensus at every level says nothing about the cost of a level.
+    if (!decided) this.timed ??= timed({ replicas, required: requiredReplicas(level, replicas.length), startedMs });
     const required = majority(replicas.length);
     const row = {
       batch: this,

@@ -4,7 +4,7 @@ import { trafficTable } from '../../../src/console/figures/level-table.js';
 import { sidesOf } from '../../../src/console/partition-sides.js';
 import { TrafficStats } from '../../../src/console/traffic-stats.js';
 import { clusterLive } from '../../../src/core/live/cluster-stats.js';
-import { sampleOf } from '../../adapters/grpc/admin/fake-live.js';
+import { sampledTimes, sampleOf } from '../../adapters/grpc/admin/fake-live.js';
 
 const plain = (text: string): string => text;
 const style = { bold: plain, dim: plain, good: plain, warning: plain, bad: plain };
@@ -23,13 +23,13 @@ function shown(...samples: readonly Parameters<typeof sampleOf>[1][]): string {
 }
 
 test('top shows the policy, nodes, hints, traffic and level comparison', (t) => {
-  const text = shown({});
+  const text = shown(sampledTimes(10));
   t.regex(text, /^test {2}policy PA\/EL \(epoch 2, settled\), default level ONE, conflicts 1 \(\+1\)/);
   t.regex(text, /n1 +127\.0\.0\.1:7401 +ready +1 s +3 +7 +n2 50\.0 % +5\n/);
   t.regex(text, /hints {2}n1 for n3: 7 \(700 B\)/);
   t.regex(text, /QUORUM +reads +0 .* UNAVAILABLE 1\n/);
-  t.regex(text, /Comparison of consistency levels {2}1\.00 % of the requests of the last 30 s: 1 reads, 1 writes/);
-  t.regex(text, /ONE +1\.\d\d ms \/ 1\.\d\d ms +0 % +1 of 1 +2\.0 +30 \(max 30\)/);
+  t.regex(text, /Comparison of consistency levels {2}1\.00 % of the requests of the last 30 s: 10 reads, 10 writes/);
+  t.regex(text, /ONE +1\.\d\d ms \/ 1\.\d\d ms +0 % +10 of 10 +2\.0 +30 \(max 30\)/);
   t.regex(text, /ALL +- +100 % +- /);
   t.regex(text, /ONE at n1 +5\.\d\d ms/);
 });
@@ -54,12 +54,24 @@ test('top reports when sampling is off and when no node answers', (t) => {
 
 test('top shows staleness as unknown if a replica did not reply to the sampled reads', (t) => {
   const levels = sampleOf(1).levels.map((one) => ({ ...one, reads: { ...one.reads, unverified: 3 } }));
-  const text = shown({ levels });
+  const text = shown({ levels, ...sampledTimes(10) });
   t.regex(text, /QUORUM +5\.\d\d ms \/ 5\.\d\d ms +0 % +unknown /);
   t.regex(text, /QUORUM +reads .* unknown +UNAVAILABLE/);
-  t.regex(text, /a replica did not reply to 1 of 1 sampled reads/);
+  t.regex(text, /a replica did not reply to 10 of 10 sampled reads/);
 });
 
 test('top shows each side of a partition separately', (t) => {
   t.regex(shown({}, {}, { links: [] }), /Side n1 n2\n.*2 failed: unavailable.*Side n3\n.*1 failed: unavailable/s);
+});
+
+test('top names the policy of each node if the nodes disagree', (t) => {
+  const older = { policy: { ...sampleOf(1).policy, policy: 'PC/EC', epoch: 1 } } as const;
+  t.regex(shown({}, older, older), /The nodes disagree on the policy: PA\/EL on n1; PC\/EC on n2, n3/);
+  t.notRegex(shown({}, { policy: { ...sampleOf(1).policy, epoch: 7 } }, undefined), /disagree/);
+});
+
+test('top shows no comparison of levels from fewer than ten samples', (t) => {
+  const text = shown(sampledTimes(9));
+  t.regex(text, /\n +ONE( +-){9}\n/);
+  t.regex(text, /ONE at n1( +-){5}/);
 });

@@ -1,4 +1,10 @@
 import test, { type ExecutionContext } from 'ava';
+import { startChaosCluster } from '../../../chaos/index.js';
+import { readClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
+import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
+import { ServerValueCodec } from '../../../src/adapters/wire/server-value-codec.js';
+import { connectAdmin } from '../../../src/index.js';
+import { until } from '../../until.js';
 import { cliIn, ownPorts, workFolder, type Finished } from './run-cli.js';
 
 type Fulcrum = (...args: readonly string[]) => Promise<Finished>;
@@ -68,3 +74,35 @@ test.serial(
     t.is((await fulcrum('policy', 'AP')).code, 2);
   },
 );
+
+test.serial('in a partition, policy tells both sides, and the commands report the nodes that differ', async (t) => {
+  const cluster = await startChaosCluster({ nodes: 3, toxiproxy: 'embedded' });
+  t.teardown(() => cluster.stop());
+  const run = cliIn(await workFolder(t));
+  const fulcrum: Fulcrum = (...args) => run(...args, '--cluster', cluster.file);
+  const admin = await connectAdmin({ cluster: cluster.file });
+  t.teardown(() => admin.close());
+  await cluster.partition('n1 | n2 n3');
+  await until(async () => (await admin.status()).flatMap(({ report }) => report?.reachable ?? []).length === 2);
+  t.like(documentOf(await fulcrum('policy', 'PA/EC', '--json')), {
+    missing: [],
+    policyDiffers: false,
+    nodesByPolicy: { 'PA/EC': ['n1', 'n2', 'n3'] },
+  });
+
+  const [n1] = (await readClusterFile(cluster.file))!.topology.nodes;
+  const node = new AdminClient(n1!.address, new ServerValueCodec());
+  t.teardown(() => node.close());
+  t.like(await node.changePolicy('PA/EL', 60_000), { phase: 'done', waitingFor: ['n2', 'n3'] });
+  const differing = { policyDiffers: true, nodesByPolicy: { 'PA/EL': ['n1'], 'PA/EC': ['n2', 'n3'] } };
+  t.like(documentOf(await fulcrum('status', '--json')), differing);
+  t.like(documentOf(await fulcrum('top', '--once', '--json')), differing);
+  t.regex((await fulcrum('status')).out, /mixed policies.*disagree on the policy: PA\/EL on n1; PA\/EC on n2, n3/s);
+
+  await cluster.kill('n1');
+  t.regex((await fulcrum('policy', 'PA/EL')).out, /PA\/EC to PA\/EL on 2 of 3 nodes\.\nNot reached: n1\./);
+  t.regex(
+    (await fulcrum('user', 'add', 'ada', '--read', 'shop/')).err,
+    /Not reached: n1\. A node keeps its previous users/,
+  );
+});

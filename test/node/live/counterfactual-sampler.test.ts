@@ -153,3 +153,15 @@ test('a stale read of a hot key is detected although many writes follow before t
   }
   t.like(at(next(cluster, 'n3').counterfactual.levels, 'ONE').reads, { answered: 1, stale: 1 });
 });
+
+test('writes that need consensus at every level are not sampled', (t) => {
+  const cluster = new TestCluster({ counterfactualShare: 1 });
+  const key = cluster.key('n1');
+  const { version } = cluster.mutated(cluster.put('n1', key, 'created', { expect: 'absent' }));
+  cluster.mutated(cluster.put('n1', key, 'replaced', { expect: version }));
+  cluster.mutated(cluster.put('n1', key, 'once', { name: 'order-1' }));
+  cluster.mutated(cluster.put('n2', key, 'forwarded', { name: 'order-2' }));
+  for (const id of ['n1', 'n2', 'n3']) t.like(next(cluster, id).counterfactual, { reads: 0, writes: 0 }, id);
+  cluster.written('n1', key, 'plain');
+  t.is(next(cluster, 'n1').counterfactual.writes, 1);
+});

@@ -38,7 +38,8 @@ test('a disconnected node adopts the weaker policy when it reconnects', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EC' });
   cluster.network.isolate('n3');
   cluster.timeline.advance(2_000);
-  t.is(change(cluster, 'PA/EC').at(-1)?.phase, 'done');
+  t.like(change(cluster, 'PA/EC').at(-1), { phase: 'done', waitingFor: ['n3'] });
+  t.like(change(cluster, 'PA/EC').at(-1), { phase: 'done', waitingFor: ['n3'] }, 'when repeated');
   t.is(cluster.of('n3').node.policyState.policy, 'PC/EC');
   cluster.network.reconnect('n3');
   cluster.timeline.advance(1_000);

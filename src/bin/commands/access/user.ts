@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Grants } from '../../../core/permissions.js';
+import type { Admin } from '../../../index.js';
 import { addNodes, type NodesOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/with-connection.js';
 import { example, perform } from '../../program.js';
@@ -51,18 +52,34 @@ function collect(prefix: string, prefixes: readonly string[] = []): readonly str
   return [...prefixes, prefix];
 }
 
+/** Runs a change, and warns of the nodes that the majority cannot tell. */
+function changeUsers<T>(options: NodesOptions, output: Output, change: (cluster: Admin) => Promise<T>): Promise<T> {
+  return withAdmin(options, async (cluster) => {
+    // Ask first, because the change can revoke the caller's own token.
+    const nodes = await cluster.status();
+    const result = await change(cluster);
+    const connected = nodes.flatMap(({ id, report }) => (report?.ready === true ? [id, ...report.reachable] : []));
+    const unreached = nodes.map(({ id }) => id).filter((id) => !connected.includes(id));
+    if (connected.length > 0 && unreached.length > 0)
+      output.warning(
+        `Not reached: ${unreached.join(', ')}. A node keeps its previous users and tokens until it reconnects to the others.`,
+      );
+    return result;
+  });
+}
+
 async function addUser(name: string, { read, write, admin, ...options }: AddOptions, output: Output): Promise<void> {
-  const token = await withAdmin(options, (cluster) => cluster.addUser(name, { read, write, admin }));
+  const token = await changeUsers(options, output, (cluster) => cluster.addUser(name, { read, write, admin }));
   output.result({ name, token }, token);
 }
 
 async function rotate(name: string, options: NodesOptions, output: Output): Promise<void> {
-  const token = await withAdmin(options, (cluster) => cluster.rotateUser(name));
+  const token = await changeUsers(options, output, (cluster) => cluster.rotateUser(name));
   output.result({ name, token }, token);
 }
 
 async function remove(name: string, options: NodesOptions, output: Output): Promise<void> {
-  const isLast = await withAdmin(options, async (cluster) => {
+  const isLast = await changeUsers(options, output, async (cluster) => {
     await cluster.removeUser(name);
     return (await cluster.users()).users.length === 0;
   });
@@ -70,7 +87,7 @@ async function remove(name: string, options: NodesOptions, output: Output): Prom
 }
 
 async function open(options: NodesOptions, output: Output): Promise<void> {
-  const { isOpen } = await withAdmin(options, async (cluster) => {
+  const { isOpen } = await changeUsers(options, output, async (cluster) => {
     await cluster.openToAll();
     return cluster.users();
   });

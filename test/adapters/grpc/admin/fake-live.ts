@@ -5,12 +5,15 @@ import { Watchers, type LiveWatcher } from '../../../../src/core/live/watchers.j
 
 const stale = { latencyMs: 5, stale: { versions: 2, ms: 30 }, repairs: true };
 
-function somethingSampled(): Pick<LiveSample, 'counterfactual' | 'staleness'> {
+/** Returns the results of sampling the same read and write `count` times. */
+export function sampledTimes(count: number): Pick<LiveSample, 'counterfactual' | 'staleness'> {
   const log = new CounterfactualLog(() => 0.5);
   const levels = { ONE: { ...stale, latencyMs: 1 }, QUORUM: { ...stale, stale: undefined }, ALL: undefined };
   const replicas = [{ node: 'n1', answer: stale }];
-  log.addRead({ levels, replicas, actual: undefined, lastWrite: undefined }, undefined, 0);
-  log.addWrite({ ONE: 1, QUORUM: 3, ALL: undefined }, 0);
+  for (let index = 0; index < count; index += 1) {
+    log.addRead({ levels, replicas, actual: undefined, lastWrite: undefined }, undefined, 0);
+    log.addWrite({ ONE: 1, QUORUM: 3, ALL: undefined }, 0);
+  }
   return log.sample(0.01, 0);
 }
 
@@ -33,7 +36,8 @@ export function sampleOf(sequence: number, fields: Partial<LiveSample> = {}): Li
     inFlightRequests: 3,
     policy: { policy: 'PA/EL', epoch: 2, settled: true, settlingProgress: 1, defaultLevel: 'ONE' },
     levels: log.second(1),
-    ...somethingSampled(),
+    transactions: log.transactions(1),
+    ...sampledTimes(1),
     links: [
       {
         peer: 'n2',
