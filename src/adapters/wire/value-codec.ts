@@ -49,10 +49,12 @@ export class MsgpackValueCodec implements ValueCodec {
 
   decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
     if (encoding === 'bytes') return copyOf(bytes);
-    return mayLoseByteOrderMark(bytes) ? keepingByteOrderMarks(() => this.#unpack(bytes)) : this.#unpack(bytes);
+    // msgpackr gives a nested Buffer the class of its input.
+    const input = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    return mayLoseByteOrderMark(bytes) ? keepingByteOrderMarks(() => this.#unpack(input)) : this.#unpack(input);
   }
 
-  #unpack(bytes: Uint8Array): unknown {
+  #unpack(bytes: Buffer): unknown {
     if (hasErrorTrailer(bytes)) return unpackWithErrorTrailer(bytes, (body) => this.#packr.unpackMultiple(body));
     if (bytes.length <= SMALL_VALUE_BYTES) return this.#packr.unpack(bytes);
     // If bytes are left over, `unpack` converts the whole value to JSON for its error message, which can take gigabytes.

@@ -119,6 +119,14 @@ test('plain data has the same bytes as in release 0.1.0, so that a retry across 
   t.deepEqual(roundTrip(shapes), shapes);
 });
 
+test('a nested Buffer and a nested Uint8Array keep their classes, whichever class holds the stored bytes', (t) => {
+  const value = [{ buffer: Buffer.of(1), array: Uint8Array.of(2) }, new Map([[Buffer.of(3), Buffer.alloc(2_000)]])];
+  const frame = Uint8Array.from([0, ...released.pack(value), 0]);
+  for (const bytes of [frame.subarray(1, -1), Buffer.from(frame.buffer, 1, frame.length - 2)])
+    for (const reader of [codec, new ServerValueCodec()])
+      t.notThrows(() => deepStrictEqual(reader.decode(bytes, 'msgpack'), value));
+});
+
 test('a Uint8Array of another realm is stored as raw bytes', (t) => {
   t.deepEqual(codec.encode(runInNewContext('Uint8Array.of(1)')), { bytes: Buffer.of(1), encoding: 'bytes' });
 });
