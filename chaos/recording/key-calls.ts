@@ -5,7 +5,7 @@ import type { Client } from '../../src/client/client.js';
 import type { GetResult, MutateResult } from '../../src/client/results.js';
 import type { Session } from '../../src/client/session/session.js';
 import { labelOf, type InvokeFields, type PendingOperation, type HistoryWriter } from '../history-writer.js';
-import { entryOptions, type PutEntry } from '../../src/client/calls/put-entry.js';
+import { PutEntries, type PutRow } from '../../src/client/calls/put-entry.js';
 
 /** Maps each single-key client method to the operation kind that is recorded in the history. */
 const KINDS = { get: 'get', put: 'put', compareAndSet: 'cas', create: 'create', delete: 'delete' } as const;
@@ -71,9 +71,10 @@ export function recordedBatches(
       const begun = isList(keys) ? Array.from(keys, (key) => writer.begin(key, 'delete')) : [];
       return recordEntries(begun, client.deleteMany(keys, options));
     },
-    putMany(entries: readonly PutEntry[], options?: PutManyOptions) {
-      const begin = (entry: PutEntry | null): PendingOperation => {
-        const used = entry ? entryOptions(entry, options?.ttlMs) : {};
+    putMany(entries: readonly PutRow[], options?: PutManyOptions) {
+      const batch = new PutEntries(isList(entries) ? entries : [], options ?? {});
+      const begin = (entry: PutRow | null): PendingOperation => {
+        const used = entry ? batch.optionsOf(entry) : {};
         const kind = used.expect === undefined ? 'put' : 'cas';
         return writer.begin(entry?.key ?? '', kind, invokeFieldsOf(used, entry?.value));
       };

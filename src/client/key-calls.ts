@@ -38,7 +38,7 @@ import type { UpdateContext } from './update/key-requests.js';
 import type { Change, UpdateResult } from './update/types.js';
 import { Updater } from './update/updater.js';
 import type { Warn } from '../core/warnings.js';
-import type { PutEntry } from './calls/put-entry.js';
+import type { PutRow } from './calls/put-entry.js';
 import { Incrementer } from './increment/incrementer.js';
 
 const NO_OPTIONS: GetOptions = Object.freeze({});
@@ -227,7 +227,7 @@ export abstract class KeyCalls {
    * const entries = await client.putMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
    * const failed = entries.filter(({ ok }) => !ok);
    */
-  async putMany(entries: readonly PutEntry[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
+  async putMany(entries: readonly PutRow[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
     return putMany(this.dispatch, entries, options);
   }
 

@@ -10,7 +10,7 @@ import type { GetResult, MutateResult } from '../results.js';
 import type { SlowTransfers } from './slow-transfers.js';
 import { checkTtl } from './writes.js';
 import { FulcrumError } from '../../core/errors.js';
-import { entryWrite, type EntryWrite, type PutEntry } from './put-entry.js';
+import { PutEntries, type EntryWrite, type PutRow } from './put-entry.js';
 
 /** The result or error for one key of a `getMany`, `putMany` or `deleteMany` call. */
 export type Entry<R> =
@@ -110,7 +110,7 @@ export function getMany(dispatch: Dispatch, keys: readonly string[], options: Ge
 
 export function putMany(
   dispatch: Dispatch,
-  entries: readonly PutEntry[],
+  entries: readonly PutRow[],
   options: PutManyOptions,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(entries)) refuse('putMany takes an array of { key, value }');
@@ -118,9 +118,10 @@ export function putMany(
   const captured = captureOptions(options, PUT_MANY);
   checkTtl(captured.ttlMs);
   const deadline = checked(dispatch, captured);
-  const keys = Array.from(entries, (entry: PutEntry | undefined) => entry?.key ?? '');
+  const keys = Array.from(entries, (entry: PutRow | undefined) => entry?.key ?? '');
+  const batch = new PutEntries(entries, captured);
   const writes: (EntryWrite | FulcrumError | undefined)[] = Array.from(entries, (entry) =>
-    writeOrError(dispatch, entry, captured.ttlMs),
+    writeOrError(dispatch, entry, batch),
   );
   const start: StartEntry<MutateResult> = (index, waiter) => {
     const write = writes[index]!;
@@ -149,9 +150,9 @@ export function deleteMany(
   return runBatch(ownKeys, start, deadline);
 }
 
-function writeOrError(dispatch: Dispatch, entry: unknown, ttlMs: number | undefined): EntryWrite | FulcrumError {
+function writeOrError(dispatch: Dispatch, entry: unknown, batch: PutEntries): EntryWrite | FulcrumError {
   try {
-    return entryWrite(dispatch, entry, ttlMs);
+    return batch.writeOf(entry, dispatch);
   } catch (error) {
     if (error instanceof FulcrumError) return error;
     throw error;

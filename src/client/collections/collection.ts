@@ -32,7 +32,7 @@ import {
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
-import { PUT_ENTRY, type PutEntry } from '../calls/put-entry.js';
+import { PUT_ENTRY, type PutEntry, type PutRow } from '../calls/put-entry.js';
 import {
   deletePrefix,
   type DeletePrefixOptions,
@@ -52,7 +52,7 @@ export interface CollectionStore extends PrefixStore {
   delete(key: string, options?: DeleteOptions): Promise<MutateResult>;
   update(key: string, change: Change<unknown>, options?: UpdateOptions): Promise<UpdateResult>;
   getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult>[]>;
-  putMany(entries: readonly PutEntry[], options?: PutManyOptions): Promise<Entry<MutateResult>[]>;
+  putMany(entries: readonly PutRow[], options?: PutManyOptions): Promise<Entry<MutateResult>[]>;
   scan(options?: ScanArguments): AsyncGenerator<ScanItem, void, undefined>;
   page(options?: PageArguments): Promise<Page>;
   scanKeys(options?: ScanArguments): AsyncGenerator<string, void, undefined>;
@@ -186,7 +186,7 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.putMany`. An invalid value fails only its own entry, and the others are written. */
-  async putMany(entries: readonly CollectionEntry<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
+  async putMany(entries: readonly PutRow<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
     if (!isList(entries)) return this.#store.putMany(entries, options);
     const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
     const captured = copyOf(options);
@@ -194,7 +194,7 @@ export class Collection<Input = unknown, Output = Input> {
     // If any validation is asynchronous, copy the entries, because the caller may modify their values during the wait.
     const pending = allOf(checks.some((check) => check instanceof Promise) ? checks.map(snapshot) : checks);
     const checked = pending instanceof Promise ? await pending : pending;
-    const fit = checked.filter((entry): entry is PutEntry => !(entry instanceof FulcrumError));
+    const fit = checked.filter((entry): entry is PutRow => !(entry instanceof FulcrumError));
     const written = (await this.#store.putMany(fit, captured)).values();
     return checked.map((entry, index) => {
       const key = keys[index] ?? '';
@@ -275,13 +275,13 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Validates one `putMany` entry. A non-object is passed through, so that the client rejects it. */
-  #entryToPut(entry: CollectionEntry<Input>): MaybePromise<PutEntry | FulcrumError> {
+  #entryToPut(entry: PutRow<Input>): MaybePromise<PutRow | FulcrumError> {
     if (!isObject(entry)) return entry;
     const key = this.#stored(entry.key);
     const captured = captureOptions(entry, PUT_ENTRY);
     try {
       const checked = this.#check.written(key, entry.value);
-      const toPut = ({ stored }: CheckedValue<Output>): PutEntry => ({ ...captured, key, value: stored });
+      const toPut = ({ stored }: CheckedValue<Output>): PutRow => ({ ...captured, key, value: stored });
       return checked instanceof Promise ? checked.then(toPut, fulcrumError) : toPut(checked);
     } catch (error) {
       return fulcrumError(error);

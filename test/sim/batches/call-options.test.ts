@@ -141,7 +141,10 @@ for (const [kind, rows, targetOf] of [
         if (Array.isArray(result)) t.is(result.join(''), LISTED[name] ?? 'abc', name);
         if (name === 'ttlMs' && call !== 'lock') t.truthy((await db.get(name)).expiresAtMs);
         if (name === 'opId') t.like(await attempt(name, value), { result: { receipt: { replayed: true } } });
-        if (!FLAGS.includes(name)) t.is((await attempt(name, -1)).code, 'INVALID_ARGUMENT', `invalid ${name}`);
+        if (call === 'putMany entry' && (name === 'ttlMs' || name === 'opId')) {
+          t.is((await attempt(name, -1)).code, undefined, `invalid ${name}`);
+          t.regex(warnings.splice(0).join(), new RegExp(`ignores "${name}"`));
+        } else if (!FLAGS.includes(name)) t.is((await attempt(name, -1)).code, 'INVALID_ARGUMENT', `invalid ${name}`);
       };
       for (const [name, value] of Object.entries(await samplesFor(db, kind === 'session' ? db : target, call))) {
         const { result, code } = await attempt(name, value);
@@ -166,7 +169,7 @@ test("an entry's options override the batch's and fail only that entry", simulat
     { key: 'taken', value: 1, expect: 'absent' },
     { key: 'kept', value: 1, expect: version, keepExpiry: true },
     { key: 'forever', value: 1, ttlMs: Infinity },
-    { key: 'row', value: 1, ttlMs: null, opId: null } as unknown as PutEntry,
+    { key: 'row', value: 1, opId: null } as unknown as PutEntry,
   ];
   const codes = (await db.putMany(entries, { ttlMs: 60_000 })).map(({ error }) => error?.code);
   t.deepEqual(codes, ['CONDITION_FAILED', undefined, undefined, undefined]);
@@ -175,6 +178,57 @@ test("an entry's options override the batch's and fail only that entry", simulat
   t.like(await db.get('forever'), { value: 1, expiresAtMs: undefined });
   t.truthy((await db.get('row')).expiresAtMs);
   t.deepEqual(warnings, []);
+});
+
+for (const [title, fields, level] of [
+  ['a ttlMs of 0', { ttlMs: 0 }],
+  ['a null ttlMs', { ttlMs: null }],
+  ['a negative ttlMs', { ttlMs: -5 }],
+  ['a fractional ttlMs', { ttlMs: 0.5 }],
+  ['a ttlMs that is text', { ttlMs: '1h' }],
+  ['one opId on all entries', { opId: 'import-7' }],
+  ['an opId that is a number', { opId: 7 }],
+  ['an empty opId', { opId: '' }],
+  ['opIds at level ONE', { opId: 'import-7' }, 'ONE'],
+] as const) {
+  test(`putMany stores entries with ${title} as 0.2.0 did, and warns`, simulated, async (t, db, warnings) => {
+    const [name] = Object.keys(fields);
+    const keys = level === undefined ? ['a', 'b', 'c'] : ['a'];
+    for (const [value, target, ttlMs] of [[1, db, undefined] as const, [2, db.collection(''), 60_000] as const]) {
+      const rows = keys.map((key) => ({ key, value, ...fields }) as PutEntry);
+      for (const { error } of await target.putMany(rows, { ttlMs, level })) t.is(error, undefined);
+      for (const key of keys) {
+        const read = await db.get(key, { level: 'ALL' });
+        t.deepEqual([read.value, read.expiresAtMs !== undefined], [value, ttlMs !== undefined]);
+      }
+      t.regex(warnings.splice(0).join(), new RegExp(`^FULCRUM_IGNORED_ENTRY_FIELD: putMany ignores "${name}"`));
+    }
+  });
+}
+
+test('putMany ignores only the opIds that different keys share', simulated, async (t, db) => {
+  const rows = [
+    { key: 'own', value: 1, opId: 'own' },
+    { key: 'twice', value: [1], opId: 'twice' },
+    { key: 'twice', value: [1], opId: 'twice' },
+    { key: 'shared', value: 1, opId: 'shared' },
+    { key: 'other', value: 2, opId: 'shared' },
+  ];
+  await db.putMany(rows);
+  const replayed = (await db.putMany(rows)).map(({ result }) => result?.receipt.replayed);
+  t.deepEqual(replayed, [true, true, true, false, false]);
+});
+
+test("an entry's ttlMs overrides its keepExpiry, with a warning", simulated, async (t, db, warnings) => {
+  const { version } = await db.put('k', 0);
+  await only(db.putMany([{ key: 'k', value: 1, expect: version, keepExpiry: true, ttlMs: 60_000 }]));
+  t.truthy((await db.get('k')).expiresAtMs);
+  t.regex(warnings.join(), /ignores "keepExpiry"/);
+});
+
+test('an entry whose condition cannot be checked is not stored', simulated, async (t, db) => {
+  await t.throwsAsync(only(db.putMany([{ key: 'k', value: 1, expect: 'no version' }])), { code: 'INVALID_ARGUMENT' });
+  t.false((await db.get('k')).found);
 });
 
 test('an undefined expect is unconditional and causes a warning', simulated, async (t, db, warnings) => {
