@@ -13,7 +13,7 @@ import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js'
 import type { ErrorReply } from '../core/request.js';
 
 /** The fields of a call that determine its error. */
-interface CallSummary {
+export interface CallSummary {
   readonly title: string;
   readonly mutates: boolean;
   /** Whether the call has an idempotency key, which makes it safe to repeat (docs/protocol.md rule 20). */
@@ -102,6 +102,11 @@ export function pauseBefore(nextTry: number, failure: FulcrumError, unit: number
 export function unanswered(call: CallSummary, node: string, waitedMs: number): FulcrumError {
   const message = `node ${node} did not answer the ${call.title} within ${Math.round(waitedMs)} ms`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: !call.mutates, retryable: true });
+}
+
+export function sharedReadIsLate(call: CallSummary): FulcrumError {
+  const message = `the ${call.title} ran out of time while it waited for a shared read. Try again, or raise timeoutMs`;
+  return retryableRefusal('TIMEOUT', message);
 }
 
 export function connectionLost(call: CallSummary, node: string, sent: boolean, cause: Error): FulcrumError {

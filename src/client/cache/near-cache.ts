@@ -68,9 +68,24 @@ interface PendingRead {
   readonly level: Level;
   readonly sentMs: number;
   readonly answer: Promise<FetchResult>;
+  readonly deadlineMs: number;
+  /** The latest deadline of the lookups that have joined the read. */
+  latestDeadlineMs: number;
   /** True if the key was written or invalidated after the read started, so the reply must not be cached. */
   isOutdated: boolean;
 }
+
+/** One call of `get` that needs a read. */
+interface Lookup {
+  readonly key: string;
+  readonly level: Level;
+  readonly maxAgeMs: number;
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** A lookup reads again after a shared read has failed only if it has this much more time than the read had. */
+const REREAD_MIN_MS = 30;
 
 /** This client's in-flight writes of one key. */
 interface PendingWrites {
@@ -84,7 +99,7 @@ const UNAVAILABLE_CODES: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'CIRC
 
 /**
  * An in-process read-through cache. Fresh values are returned without a request. Older values are revalidated by
- * version, and concurrent lookups of a key share one request. A write by this client evicts the key when it starts and
+ * version, and concurrent lookups of a key share one request, each with its own timeout and signal. A write by this client evicts the key when it starts and
  * caches the new value when it is acknowledged.
  *
  * Hits and shared reads have the guarantee `eventual`: they can miss other clients' writes of the last `maxAgeMs`. A
@@ -135,9 +150,9 @@ export class NearCache {
       return this.#result(key, known, 'refreshing', this.#hitReceipt(level, known), nowMs);
     }
     try {
-      const question = { title: `get of ${JSON.stringify(key)}`, mutates: false, isNamed: false, unresolved: 0 };
-      const fetched = this.#fetched<T>(key, level, known, { ...options, maxAgeMs });
-      return await unlessAborted(fetched, signal, (reason) => failures.aborted(question, reason));
+      const deadlineMs = this.#deps.dispatch.deadline(options);
+      const fetched = this.#fetched<T>({ key, level, maxAgeMs, deadlineMs, signal }, known);
+      return await unlessAborted(fetched, signal, (reason) => failures.aborted(summaryOf(key), reason));
     } catch (error) {
       return this.#fallBack(key, level, known, error);
     }
@@ -251,28 +266,58 @@ export class NearCache {
     return this.#values.get(key, this.#deps.nodes.clusterClock.latestMs(nowMs));
   }
 
-  async #fetched<T>(
-    key: string,
-    level: Level,
-    known: CachedValue | undefined,
-    options: CachedGetOptions & { readonly maxAgeMs: number },
-  ): Promise<CachedResult<T>> {
-    const { clock, dispatch } = this.#deps;
-    const deadlineMs = dispatch.deadline(options);
-    let shared = this.#pendingReadOf(key, level);
-    if (shared !== undefined && !isFresh(clock.monotonicMs() - shared.sentMs, options.maxAgeMs)) shared = undefined;
-    let fetched = await (shared ?? this.#startRead(key, level, known, deadlineMs)).answer;
+  async #fetched<T>(lookup: Lookup, known: CachedValue | undefined): Promise<CachedResult<T>> {
+    const { key, level, maxAgeMs } = lookup;
+    let { fetched, isShared } = await this.#read(lookup, known, this.#freshRead(lookup));
     if (this.remainingTtlMs(fetched.value) === 0) {
       // The value's TTL ended while the reply was in flight, so read the key again. Share another caller's read only if
       // that read was sent after the expiry.
-      shared = options.maxAgeMs > 0 ? this.#flightAfterExpiry(key, level, fetched.value) : undefined;
-      fetched = await (shared ?? this.#startRead(key, level, undefined, deadlineMs)).answer;
+      const later = maxAgeMs > 0 ? this.#flightAfterExpiry(key, level, fetched.value) : undefined;
+      ({ fetched, isShared } = await this.#read(lookup, undefined, later));
     }
-    const { value, receipt, lookup } = fetched;
-    const nowMs = clock.monotonicMs();
-    this.#counters.count(shared === undefined ? lookup : 'shared');
-    if (shared !== undefined) return this.#result(key, value, 'shared', this.#hitReceipt(level, value), nowMs);
-    return this.#result(key, value, lookup === 'revalidated' ? 'revalidated' : 'cluster', receipt, nowMs);
+    const { value, receipt } = fetched;
+    const nowMs = this.#deps.clock.monotonicMs();
+    this.#counters.count(isShared ? 'shared' : fetched.lookup);
+    if (isShared) return this.#result(key, value, 'shared', this.#hitReceipt(level, value), nowMs);
+    return this.#result(key, value, fetched.lookup === 'revalidated' ? 'revalidated' : 'cluster', receipt, nowMs);
+  }
+
+  /** Joins `shared`, or else sends a read that lasts until `untilMs`. Either way, the lookup keeps its own deadline. */
+  async #read(
+    lookup: Lookup,
+    known: CachedValue | undefined,
+    shared: PendingRead | undefined,
+    untilMs = lookup.deadlineMs,
+  ): Promise<{ readonly fetched: FetchResult; readonly isShared: boolean }> {
+    const { key, level, deadlineMs, signal } = lookup;
+    const flight = shared ?? this.#startRead(key, level, known, untilMs);
+    flight.latestDeadlineMs = Math.max(flight.latestDeadlineMs, deadlineMs);
+    try {
+      const answer = deadlineMs < flight.deadlineMs ? this.#unlessLate(flight.answer, lookup) : flight.answer;
+      return { fetched: await answer, isShared: shared !== undefined };
+    } catch (error) {
+      // The read may have failed only because another caller's time ran out. The remaining lookups share one more.
+      const hasMoreTime = deadlineMs - Math.max(flight.deadlineMs, this.#deps.clock.monotonicMs()) >= REREAD_MIN_MS;
+      if (!hasMoreTime || !isUnavailable(error) || signal?.aborted === true) throw error;
+      return this.#read(lookup, known, this.#freshRead(lookup), flight.latestDeadlineMs);
+    }
+  }
+
+  #unlessLate<T>(answer: Promise<T>, { key, deadlineMs }: Lookup): Promise<T> {
+    const { clock } = this.#deps;
+    return new Promise((resolve, reject) => {
+      const leftMs = Math.max(0, deadlineMs - clock.monotonicMs());
+      const timer = clock.setTimer(leftMs, () => reject(failures.sharedReadIsLate(summaryOf(key))));
+      answer.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+
+  /** Returns a read in flight that is recent enough for the lookup to share. */
+  #freshRead({ key, level, maxAgeMs }: Lookup): PendingRead | undefined {
+    const flight = this.#pendingReadOf(key, level);
+    return flight !== undefined && isFresh(this.#deps.clock.monotonicMs() - flight.sentMs, maxAgeMs)
+      ? flight
+      : undefined;
   }
 
   #flightAfterExpiry(key: string, level: Level, { expiresAtMs = Infinity }: CachedValue): PendingRead | undefined {
@@ -295,7 +340,7 @@ export class NearCache {
     const asked = mayBeLocked ? AFTER_COMMIT : { level, knownVersion: known?.version };
     let settle!: { readonly resolve: (fetched: FetchResult) => void; readonly reject: (error: Error) => void };
     const answer = new Promise<FetchResult>((resolve, reject) => (settle = { resolve, reject }));
-    const flight: PendingRead = { level, sentMs, answer, isOutdated: false };
+    const flight: PendingRead = { level, sentMs, answer, deadlineMs, latestDeadlineMs: deadlineMs, isOutdated: false };
     this.#pendingReads.set(key, (this.#pendingReads.get(key) ?? new Set()).add(flight));
     // Register the read before sending it, because `dispatch.get` can reject synchronously.
     dispatch.get(key, asked, deadlineMs, {
@@ -334,9 +379,8 @@ export class NearCache {
 
   #fallBack<T>(key: string, level: Level, known: CachedValue | undefined, error: unknown): CachedResult<T> {
     const nowMs = this.#deps.clock.monotonicMs();
-    const isSilence = error instanceof FulcrumError && UNAVAILABLE_CODES.includes(error.code);
     // Look the cache entry up again, because this client may have overwritten the key during the failed read.
-    const left = known === undefined || !isSilence ? undefined : this.#unexpired(key, nowMs);
+    const left = known === undefined || !isUnavailable(error) ? undefined : this.#unexpired(key, nowMs);
     if (left === undefined || nowMs - left.atMs > this.#settings.fallbackMs) {
       this.#counters.count('failed');
       throw error;
@@ -364,6 +408,14 @@ export class NearCache {
   #hitReceipt(level: Level, { version }: CachedValue): Receipt {
     return hitReceipt(level, this.#deps.nodes.policy, version);
   }
+}
+
+function isUnavailable(error: unknown): boolean {
+  return error instanceof FulcrumError && UNAVAILABLE_CODES.includes(error.code);
+}
+
+function summaryOf(key: string): failures.CallSummary {
+  return { title: `get of ${JSON.stringify(key)}`, mutates: false, isNamed: false, unresolved: 0 };
 }
 
 function contentOf(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> {
