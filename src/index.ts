@@ -8,7 +8,9 @@ import { clientAddress, type NodeTopology } from './core/cluster-file/topology.j
 import { MAP_ADDRESS, withAddressMapping, type AddressMappingOption } from './adapters/grpc/address-mapping.js';
 import { GrpcPipeTransport } from './adapters/grpc/grpc-pipe.js';
 import { lazyChangeTransport } from './adapters/grpc/watch/lazy-transport.js';
+import { loadModule } from './adapters/system/load-module.js';
 import { systemClock } from './adapters/system/system-clock.js';
+import { systemContexts } from './adapters/system/system-contexts.js';
 import { systemRandom } from './adapters/system/system-random.js';
 import { warnOnce } from './adapters/system/process-warnings.js';
 import { hmacCursorSeal } from './adapters/system/cursor-signing.js';
@@ -204,11 +206,14 @@ async function openClient(
   codec = new MsgpackValueCodec(),
 ): Promise<Client> {
   const url = urlOf(asked);
-  const backend = url?.startsWith(KEYSPACE_SCHEME) ? await cassandraBackend(url, asked) : await fulcrumBackend(asked);
+  const backend = await systemContexts.shared.run(() =>
+    url?.startsWith(KEYSPACE_SCHEME) ? cassandraBackend(url, asked) : fulcrumBackend(asked),
+  );
   const { nodes, attemptTimeoutMs } = backend;
   const { transport, changes } = mapAddress ? withAddressMapping(backend, mapAddress) : backend;
   const settings = settingsOf({ attemptTimeoutMs, ...asked }, nodes);
-  return Client.open(settings, { ...SYSTEM_DEPS, codec, seal: hmacCursorSeal, transport, changes, warn: warnOnce });
+  const deps = { ...SYSTEM_DEPS, contexts: systemContexts, seal: hmacCursorSeal, warn: warnOnce };
+  return Client.open(settings, { ...deps, codec, transport, changes });
 }
 
 /** The nodes and transports of a backend, either Fulcrum or Cassandra. */
@@ -228,7 +233,10 @@ async function cassandraBackend(url: string, { discover, nearCache, ...asked }: 
   if (hasExplicitTarget(asked) || asked.tls !== undefined || asked.token !== undefined) {
     refuse('a cassandra:// URL cannot be combined with the options nodes, cluster, tls or token');
   }
-  const { ATTEMPT_MS, noChanges, openKeyspace } = await import('./adapters/cassandra/engine.js');
+  const { ATTEMPT_MS, noChanges, openKeyspace } = await loadModule(
+    'Cassandra',
+    import('./adapters/cassandra/engine.js'),
+  );
   if (nearCache?.watch === true) throw noChanges.refusal;
   return {
     ...(await openKeyspace(url, discover ?? true, SYSTEM_DEPS)),
@@ -252,7 +260,7 @@ export async function connectAdmin(options: AdminConnectOptions = {}): Promise<A
   checkOptions('connectAdmin', options, TARGET_OPTIONS);
   const { nodes, credentials } = await resolveTarget(withoutUndefined(snapshot(options)));
   // Imported lazily, because loading the admin protos would more than double an ordinary client's connect time.
-  const { AdminClient } = await import('./adapters/grpc/admin/admin-client.js');
+  const { AdminClient } = await loadModule('connectAdmin', import('./adapters/grpc/admin/admin-client.js'));
   const codec = new MsgpackValueCodec();
   return new Admin(nodes, (address) => new AdminClient(address, codec, credentials), systemClock);
 }
@@ -269,7 +277,7 @@ export async function connectAdmin(options: AdminConnectOptions = {}): Promise<A
 export async function watchCluster(options: AdminConnectOptions = {}): Promise<ClusterWatch> {
   checkOptions('watchCluster', options, TARGET_OPTIONS);
   const { nodes, credentials } = await resolveTarget(withoutUndefined(snapshot(options)));
-  const { ClusterWatch } = await import('./adapters/grpc/admin/cluster-watch.js');
+  const { ClusterWatch } = await loadModule('watchCluster', import('./adapters/grpc/admin/cluster-watch.js'));
   return new ClusterWatch({ nodes, clock: systemClock, credentials });
 }
 

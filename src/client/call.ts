@@ -5,6 +5,7 @@ import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { ErrorReply, Reply, Request } from '../core/request.js';
+import type { AsyncContext } from '../ports/async-contexts.js';
 import type { PipeRequest } from '../ports/pipe.js';
 import type { ClusterClock } from './cluster-clock.js';
 import { ListEntry } from './timer-wheel.js';
@@ -93,6 +94,8 @@ export abstract class Call extends ListEntry {
   startedMs = 0;
   /** The callback that the `onCall` hook returned for this call. */
   observer: CallObserver | null = null;
+  /** The caller's async context. Null unless the client has an `onCall` hook, the only code that could notice it. */
+  context: AsyncContext | null = null;
   /** Attempts made so far, whether they were sent or not. */
   tries = 0;
   /** The number of attempts that were sent and not definitely refused. Each may have been applied, or may still be. */
@@ -306,6 +309,9 @@ export interface AttemptSink {
   /** Called when the attempt is discarded unsent because its call's deadline has passed. */
   expired(attempt: Attempt): void;
   replied(attempt: Attempt, reply: Reply): void;
-  /** The connection closed before a reply arrived. If `sent` is false, the node never received the attempt. */
-  lost(attempt: Attempt, sent: boolean, reason: Error): void;
+  /**
+   * The connection closed before a reply arrived. If `sent` is false, the node never received the attempt. `wasStale`
+   * means that the connection may have died earlier, during a long pause of this process.
+   */
+  lost(attempt: Attempt, sent: boolean, reason: Error, wasStale: boolean): void;
 }

@@ -1,6 +1,7 @@
 import type { Level } from '../core/level.js';
 import { checkOptions } from '../core/option-names.js';
 import type { ValueReply } from '../core/request.js';
+import { NO_CONTEXTS, type AsyncContexts } from '../ports/async-contexts.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
 import type { ChangeTransport } from '../ports/changes.js';
 import type { ValueCodec } from '../ports/value-codec.js';
@@ -18,6 +19,7 @@ import { Collection } from './collections/collection.js';
 import type { StandardSchema } from './collections/standard-schema.js';
 import { NearCache } from './cache/near-cache.js';
 import { LocalReadResult } from './results.js';
+import { changesIn, clockIn } from './shared-context.js';
 import { Session } from './session/session.js';
 import type { Lease } from './lock/lease.js';
 import type { LockOptions } from './lock/lock.js';
@@ -45,7 +47,9 @@ import { deletePrefix, type DeletePrefixOptions, type DeletePrefixResult } from 
 
 const ANY_LEVEL = {};
 
-export interface ClientDeps extends Omit<EngineDeps, 'client'> {
+export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts'> {
+  /** Default: async contexts are neither restored nor left. */
+  readonly contexts?: AsyncContexts;
   readonly codec: ValueCodec;
   readonly seal: CursorSigner;
   readonly changes: ChangeTransport;
@@ -95,16 +99,19 @@ export class Client extends TransactionCalls {
     });
     this.#scanner = new Scanner(settings, { ...deps, engine });
     const { cursorSecret } = settings;
-    this.#watches = new Watches({ ...deps, transport: deps.changes, engine, dispatch: this.dispatch, cursorSecret });
+    const { shared } = deps.contexts ?? NO_CONTEXTS;
+    const transport = changesIn(shared, deps.changes);
+    this.#watches = new Watches({ ...deps, transport, shared, engine, dispatch: this.dispatch, cursorSecret });
     if (settings.nearCache?.watch === true) this.#watches.follow(cacheInvalidator(this.nearCache!));
   }
 
   /** Internal: use `connect`. Rejects with UNAVAILABLE if no node is reachable. */
   static async open(settings: Settings, deps: ClientDeps): Promise<Client> {
     const client = { node: settings.name, incarnation: deps.random.hex64() };
-    const engine = new Engine(settings, { ...deps, client });
+    const { contexts = NO_CONTEXTS } = deps;
+    const engine = new Engine(settings, { ...deps, client, contexts, clock: clockIn(contexts.shared, deps.clock) });
     try {
-      await engine.nodes.connect();
+      await contexts.shared.run(() => engine.nodes.connect());
     } catch (error) {
       await engine.close();
       throw error;
@@ -129,7 +136,7 @@ export class Client extends TransactionCalls {
 
   /**
    * Subscribes to circuit breaker, retry, hedge, throttle, connection and cluster events. Returns a function that
-   * unsubscribes.
+   * unsubscribes. The listener runs outside the async context of any call.
    */
   onEvent(listener: ClientListener): () => void {
     return this.#engine.events.listen(listener);

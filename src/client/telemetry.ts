@@ -30,8 +30,8 @@ export interface CallEnd {
 
 /**
  * Called at the start of each call, in the caller's async context, so that a span finds its parent. The returned
- * function is called once with the outcome. An exception from either function does not affect the call: it is rethrown
- * asynchronously as an uncaught exception.
+ * function is called once with the outcome, in the same context. An exception from either function does not affect
+ * the call: it is rethrown asynchronously as an uncaught exception.
  *
  * @example
  * const tracer = trace.getTracer('shop');

@@ -21,7 +21,7 @@ import { Events } from '../events.js';
 import * as failures from '../failures.js';
 import { AdmissionQueue, type AdmissionHandler, type AdmissionOptions } from './admission-queue.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
-import { metricsOf, Observers, type ObserverOptions } from './observers.js';
+import { answer, fail, metricsOf, Observers, type ObserverDeps, type ObserverOptions } from './observers.js';
 import type { ClientMetrics } from '../metrics.js';
 import { FrameBatcher } from '../nodes/frame-batcher.js';
 import type { NodeChannelDeps } from '../nodes/node-channel.js';
@@ -43,7 +43,7 @@ export interface EngineOptions extends NodesSettings, AdmissionOptions, Observer
   readonly retryBudget: RetryBudgetOptions;
 }
 
-export type EngineDeps = Omit<NodeChannelDeps, 'sink' | 'events' | 'breaker' | 'linger'>;
+export type EngineDeps = Omit<NodeChannelDeps, 'sink' | 'events' | 'breaker' | 'linger'> & ObserverDeps;
 
 export class Engine implements AttemptSink, AdmissionHandler {
   readonly nodes: NodePool;
@@ -72,7 +72,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
     this.events = new Events(deps.clock);
     this.#clock = new CachedClock(deps.clock);
-    this.#observers = new Observers(options, deps.clock, () => this.nodes.clusterName);
+    this.#observers = new Observers(options, deps, () => this.nodes.clusterName);
     this.#time = new ClusterClock(deps.client, () => deps.random.hex64());
     this.#deadlines = new TimerWheel<Call | Straggler>(deps.clock, (entry) => this.#expired(entry));
     this.pacing = new Pacing(options, {
@@ -156,7 +156,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     call.phase = 'ended';
     if (call.signal !== null) this.#aborts.unwatch(call);
     this.#deadlines.cancel(call);
-    call.fail(error);
+    fail(call, error);
     this.#observers.ended(call, error, this.now());
     if (wasQueued) this.#admission.admit();
     this.#checkDrained();
@@ -178,19 +178,22 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (reply.kind === 'error') return this.#refused(attempt, reply, wasInFlight);
     this.#time.advancePast(call.newestTimeIn(reply), this.now());
     if (this.#livenessTurn !== this.#clock.turn) this.#recordLiveReplicas(reply);
-    if (call.answer(reply)) {
+    if (answer(call, reply)) {
       if (attempt.isHedge) this.#observers.meters.hedgesWon += 1;
       this.#retries.succeeded();
       this.#finish(call);
     } else if (wasInFlight) this.#attemptFailed(call, failures.wrongAnswer(call, attempt.channel.name, reply.kind));
   }
 
-  lost(attempt: Attempt, sent: boolean, reason: Error): void {
-    const { call, channel } = attempt;
+  lost(attempt: Attempt, sent: boolean, reason: Error, wasStale: boolean): void {
+    const { call } = attempt;
     attempt.hasEnded = true;
-    if (!this.#report(attempt, sent ? 'lost' : 'nothing') || call.phase === 'ended') return;
-    if (!sent) call.tries -= 1;
-    this.#attemptFailed(call, failures.connectionLost(call, channel.name, sent, reason), sent ? 'elsewhere' : 'unsent');
+    // All connections can go stale in one pause, which says nothing about their nodes and must not use up the attempts.
+    const counts = sent && !wasStale;
+    if (!this.#report(attempt, counts ? 'lost' : 'nothing') || call.phase === 'ended') return;
+    if (!counts && !(sent && attempt.isHedge)) call.tries -= 1;
+    const failure = failures.connectionLost(call, attempt.channel.name, sent, reason);
+    this.#attemptFailed(call, failure, counts ? 'elsewhere' : 'unsent');
   }
 
   expired({ call }: Attempt): void {
@@ -315,9 +318,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     call.hedges += 1;
     if (channel === undefined || !call.isSupportedBy(channel) || this.pacing.limits(channel, now)) return;
     if (!this.#retries.tryHedge(call, this.#admission.inFlight)) return;
-    const { name: node } = channel;
-    if (this.events.isHeard) this.events.emit({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
-    this.#observers.meters.hedges += 1;
+    this.#observers.hedged(this.events, call, channel.name, waitedMs);
     this.#send(call, channel, now).isHedge = true;
   }
 
@@ -339,7 +340,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   #reject(call: Call, error: FulcrumError): void {
-    call.fail(error);
+    fail(call, error);
     this.#finish(call, error);
   }
 

@@ -6,6 +6,8 @@ import { LatencyCounts } from '../../core/live/latency-counts.js';
 import type { Level } from '../../core/level.js';
 import { CALL_CLASSES, type Call, type CallClass } from '../call.js';
 import type { CallMetrics, ClientMetrics, LatencySummary, NodeMetrics } from '../metrics.js';
+import type { Reply } from '../../core/request.js';
+import type { AsyncContexts } from '../../ports/async-contexts.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Attributes, CallEnd, CallHook, CallStart } from '../telemetry.js';
 
@@ -13,6 +15,11 @@ export interface ObserverOptions {
   /** Whether to record call counts and latencies. */
   readonly metrics: boolean;
   readonly onCall: CallHook | undefined;
+}
+
+export interface ObserverDeps {
+  readonly clock: Clock;
+  readonly contexts: AsyncContexts;
 }
 
 export class Observers {
@@ -24,7 +31,7 @@ export class Observers {
 
   constructor(
     { metrics, onCall }: ObserverOptions,
-    private readonly clock: Clock,
+    private readonly deps: ObserverDeps,
     private readonly clusterName: () => string | undefined,
   ) {
     this.#counts = metrics;
@@ -38,9 +45,15 @@ export class Observers {
     events.emit({ kind: 'retry', operation: call.title, node, attempt: call.tries, pauseMs, reason });
   }
 
+  hedged(events: Events, call: Call, node: string, afterMs: number): void {
+    this.meters.hedges += 1;
+    if (events.isHeard) events.emit({ kind: 'hedge', operation: call.title, node, afterMs });
+  }
+
   started(call: Call, nowMs: number): void {
     call.startedMs = nowMs;
     if (this.#hook === undefined) return;
+    call.context = this.deps.contexts.current();
     try {
       call.observer = this.#hook(this.#startOf(call)) ?? null;
     } catch (error) {
@@ -54,7 +67,7 @@ export class Observers {
     if (observer === null) return;
     call.observer = null;
     try {
-      observer(new Ended(call, error, nowMs - call.startedMs));
+      call.context!.run(() => observer(new Ended(call, error, nowMs - call.startedMs)));
     } catch (thrown) {
       this.#throwOutside(thrown);
     }
@@ -68,10 +81,21 @@ export class Observers {
   }
 
   #throwOutside(error: unknown): void {
-    this.clock.defer(() => {
+    this.deps.clock.defer(() => {
       throw error;
     });
   }
+}
+
+/** Passes a reply to the call in its caller's context, because the caller's next call, as in a batch, may start there. */
+export function answer(call: Call, reply: Reply): boolean {
+  return call.context === null ? call.answer(reply) : call.context.run(call.answer.bind(call, reply));
+}
+
+/** Like {@link answer}, for an error. */
+export function fail(call: Call, error: FulcrumError): void {
+  if (call.context === null) call.fail(error);
+  else call.context.run(call.fail.bind(call, error));
 }
 
 /** The span name and attributes shared by all calls with the same operation and level. */

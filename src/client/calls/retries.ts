@@ -12,7 +12,7 @@ import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resili
  * - `cutOff`: the node could not reach a majority.
  * - `elsewhere`: the connection was lost after the attempt was sent.
  * - `late`: the attempt timed out.
- * - `unsent`: the connection was lost before the attempt was sent.
+ * - `unsent`: the connection was lost before the attempt was sent, or went stale during a pause of this process.
  * - `nobody`: no node was available.
  * - `owed`: the call has been waiting for the retry budget.
  */

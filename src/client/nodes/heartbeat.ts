@@ -45,6 +45,44 @@ export class PipeHeartbeat {
   };
 }
 
+/** From this length, a pause of the process may have outlasted the connection's entry in a firewall or NAT table. */
+const LONG_PAUSE_MS = PIPE_LOST_AFTER_MS;
+
+/**
+ * Tracks whether a connection may have died during a long pause of this process, as when a serverless function is
+ * frozen. Such a connection is stale until the node answers a ping that was sent after the pause. Other traffic proves
+ * nothing, because it may have arrived earlier.
+ */
+export class StaleCheck {
+  #monotonicMs: number;
+  #wallMs: number;
+  #isStale = false;
+
+  constructor(private readonly clock: Clock) {
+    this.#monotonicMs = clock.monotonicMs();
+    this.#wallMs = clock.physicalMicros() / 1_000;
+  }
+
+  get isStale(): boolean {
+    return this.#isStale;
+  }
+
+  /** Returns whether the process has had a long pause since the previous check. Call it at each heartbeat. */
+  detectPause(): boolean {
+    const [monotonicMs, wallMs] = [this.clock.monotonicMs(), this.clock.physicalMicros() / 1_000];
+    // The monotonic clock stops while the machine is suspended.
+    const wasPaused = Math.max(monotonicMs - this.#monotonicMs, wallMs - this.#wallMs) >= LONG_PAUSE_MS;
+    [this.#monotonicMs, this.#wallMs] = [monotonicMs, wallMs];
+    this.#isStale ||= wasPaused;
+    return wasPaused;
+  }
+
+  /** Records that the node has answered every ping. */
+  confirm(): void {
+    this.#isStale = false;
+  }
+}
+
 /**
  * The liveness of a connection at a heartbeat.
  * - `heard`: there was traffic since the last heartbeat.
@@ -64,6 +102,11 @@ export class LivenessTracker {
   /** Whether the node has been unresponsive for at least SUSPECT_AFTER_MS. */
   get isSilent(): boolean {
     return this.#isSilent;
+  }
+
+  /** Returns how long there has been no traffic, as of the last heartbeat. */
+  quietMs(awakeMs: number): number {
+    return awakeMs - (this.#sinceMs ?? awakeMs);
   }
 
   /** Records a frame from the node. Returns true if the node had been considered unresponsive. */

@@ -1,16 +1,19 @@
 /** One multiplexed stream to a node, from open to close. Tracks its queued and unanswered attempts. */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
-import { LINK_QUEUE_BYTES_MAX, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
+import { LINK_QUEUE_BYTES_MAX, PIPE_BEAT_MS, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
 import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
 import type { Attempt, AttemptSink } from '../call.js';
 import type { ClockExchange } from '../cluster-clock.js';
-import { LivenessTracker } from './heartbeat.js';
+import { LivenessTracker, StaleCheck } from './heartbeat.js';
 import type { FrameBatcher } from './frame-batcher.js';
 
 /** The heartbeat ping: the smallest possible echo request. */
 const PING = [{ id: 0, key: '', value: new Uint8Array(0) }];
+
+/** The least time that a stale connection gets to answer. A distant node gets two handshakes' time. */
+const STALE_TIMEOUT_MIN_MS = 2 * PIPE_BEAT_MS;
 
 export interface ConnectionDeps {
   readonly transport: PipeTransport;
@@ -63,8 +66,12 @@ export class PipeConnection implements PipeEvents {
   #congested = false;
   #nextId = 1;
   readonly #silence = new LivenessTracker();
-  /** True while a heartbeat ping is unanswered. */
-  #isPingPending = false;
+  /** Undefined until the stream is open. */
+  #staleCheck: StaleCheck | undefined;
+  #staleTimeoutMs = STALE_TIMEOUT_MIN_MS;
+  /** When the last long pause of this process ended, on the heartbeat's clock. */
+  #resumedMs = 0;
+  #unansweredPings = 0;
   #timeoutMs = 0;
   #neededLookup = false;
   #wantsDrain = false;
@@ -120,11 +127,15 @@ export class PipeConnection implements PipeEvents {
     if (this.#phase !== 'open' || this.#pipe === undefined) return;
     const wasSilent = this.#silence.isSilent;
     const liveness = this.#silence.beat(awakeMs, this.#pipe.queuedBytes);
-    if (liveness === 'heard') return;
+    const wasPaused = this.#staleCheck!.detectPause();
+    if (wasPaused) this.#resumedMs = awakeMs;
     if (liveness === 'lost') return this.close(new Error(`the node has not responded for ${PIPE_LOST_AFTER_MS} ms`));
+    const quietMs = Math.min(this.#silence.quietMs(awakeMs), awakeMs - this.#resumedMs);
+    if (this.#staleCheck!.isStale && quietMs >= this.#staleTimeoutMs)
+      return this.close(new Error('the connection has not responded since a pause of this process'));
     if (liveness === 'silent' && !wasSilent) this.owner.silent();
-    if (this.#isPingPending) return;
-    this.#isPingPending = true;
+    if (!wasPaused && (liveness === 'heard' || this.#unansweredPings > 0)) return;
+    this.#unansweredPings += 1;
     this.#pipe.echo(PING);
   }
 
@@ -170,7 +181,10 @@ export class PipeConnection implements PipeEvents {
     if (this.#phase !== 'opening') return;
     this.#phase = 'open';
     this.#connectTimer?.cancel();
-    this.owner.opened(hello, this.#exchange(this.#startedMs, hello.clock));
+    const exchange = this.#exchange(this.#startedMs, hello.clock);
+    this.#staleCheck = new StaleCheck(this.deps.clock);
+    this.#staleTimeoutMs = Math.max(STALE_TIMEOUT_MIN_MS, 2 * (exchange.receivedMs - exchange.sentMs));
+    this.owner.opened(hello, exchange);
     if (this.#wantsDrain) this.draining();
   }
 
@@ -199,7 +213,8 @@ export class PipeConnection implements PipeEvents {
   }
 
   echoed(): void {
-    this.#isPingPending = false;
+    this.#unansweredPings = Math.max(0, this.#unansweredPings - 1);
+    if (this.#unansweredPings === 0) this.#staleCheck?.confirm();
     this.#recordActivity();
   }
 
@@ -207,13 +222,16 @@ export class PipeConnection implements PipeEvents {
     if (this.#hasEnded()) return;
     this.#phase = 'closed';
     this.#connectTimer?.cancel();
+    // A reset can arrive before the first heartbeat after a pause.
+    this.#staleCheck?.detectPause();
+    const wasStale = this.#staleCheck?.isStale === true;
     this.owner.closed(reason);
     const unsent = this.#queue;
     const unanswered = this.#unanswered.entries();
     this.#queue = [];
     this.#unanswered.clear();
-    for (const attempt of unsent) this.deps.sink.lost(attempt, false, reason);
-    for (const [, attempt] of unanswered) this.deps.sink.lost(attempt, true, reason);
+    for (const attempt of unsent) this.deps.sink.lost(attempt, false, reason, wasStale);
+    for (const [, attempt] of unanswered) this.deps.sink.lost(attempt, true, reason, wasStale);
   }
 
   readonly #flush = (): void => {

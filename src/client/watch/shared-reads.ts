@@ -1,6 +1,7 @@
 /** Coalesces concurrent reads of the same key by a client's watches. */
 import type { Ballot } from '../../core/register/ballot.js';
 import type { ValueReply } from '../../core/request.js';
+import type { AsyncContext } from '../../ports/async-contexts.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { toGetResult, type GetResult } from '../results.js';
@@ -20,6 +21,7 @@ export class SharedReads {
   constructor(
     private readonly dispatch: Dispatch,
     private readonly codec: ValueCodec,
+    private readonly context: AsyncContext,
   ) {}
 
   /**
@@ -44,12 +46,14 @@ export class SharedReads {
 
   #ask(key: string): Promise<ValueReply> {
     return new Promise((resolve, reject) => {
-      this.dispatch.get(key, { level: 'QUORUM' }, this.dispatch.deadline({}), {
-        resolve: (_, reply) => resolve(reply as ValueReply),
-        reject,
-        traffic: 'watch',
-        isExtendable: this.dispatch.hasDefaultTimeout({}),
-      });
+      this.context.run(() =>
+        this.dispatch.get(key, { level: 'QUORUM' }, this.dispatch.deadline({}), {
+          resolve: (_, reply) => resolve(reply as ValueReply),
+          reject,
+          traffic: 'watch',
+          isExtendable: this.dispatch.hasDefaultTimeout({}),
+        }),
+      );
     });
   }
 }

@@ -2,6 +2,7 @@
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import { checkOptions } from '../../core/option-names.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
+import type { AsyncContext } from '../../ports/async-contexts.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
@@ -20,6 +21,8 @@ interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads'> {
   readonly dispatch: Dispatch;
   readonly codec: ValueCodec;
   readonly seal: CursorSigner;
+  /** The async context of the reads that watches share. */
+  readonly shared: AsyncContext;
   readonly cursorSecret: string | undefined;
 }
 
@@ -40,7 +43,7 @@ export class Watches {
 
   constructor(deps: WatchesDeps) {
     this.#deps = deps;
-    this.#reads = new SharedReads(deps.dispatch, deps.codec);
+    this.#reads = new SharedReads(deps.dispatch, deps.codec, deps.shared);
   }
 
   /**

@@ -1,5 +1,6 @@
 /** A connection for calls with one request. It dials on demand, and lets the process exit while it is idle. */
 import { status } from '@grpc/grpc-js';
+import { PIPE_LOST_AFTER_MS } from '../../../core/defaults.js';
 import { WIRE_VERSION_MAX } from '../../../core/wire-version.js';
 import type { Timer } from '../../../ports/clock.js';
 import { setRealTimer } from '../../system/real-timers.js';
@@ -8,6 +9,8 @@ import type { DialSettings } from '../tls.js';
 
 /** Node fires a timer with a longer delay at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
+/** A connection that has been idle for longer is replaced: a firewall may have forgotten it while the process was frozen. */
+const IDLE_MAX_MS = PIPE_LOST_AFTER_MS;
 
 interface PendingCall {
   readonly session: GrpcClientSession;
@@ -18,6 +21,8 @@ interface PendingCall {
 export class AdminConnection {
   readonly #calls = new Set<PendingCall>();
   #session: GrpcClientSession | undefined;
+  /** When the last call ended. On the wall clock, because the monotonic clock stops while the machine is suspended. */
+  #usedAtMs = 0;
   #isClosed = false;
 
   constructor(
@@ -48,6 +53,7 @@ export class AdminConnection {
         end: (why) => {
           if (!this.#calls.delete(call)) return;
           timer?.cancel();
+          this.#usedAtMs = Date.now();
           const isAnswered = why instanceof CallEnd && 'grpc-status' in why.trailers;
           if (!isAnswered) stream.cancel();
           this.#release(session, isAnswered);
@@ -83,6 +89,8 @@ export class AdminConnection {
   }
 
   #connect(): GrpcClientSession {
+    const isIdle = this.#calls.size === 0 && Date.now() - this.#usedAtMs > IDLE_MAX_MS;
+    if (isIdle && this.#session !== undefined) this.#release(this.#session, false);
     if (this.#session?.acceptsStreams !== true) this.#session = new GrpcClientSession(this.address, this.settings);
     this.#session.setReferenced(true);
     return this.#session;

@@ -1,13 +1,14 @@
 /** Loads the watch transport on first use, because loading the protos takes longer than connecting a client. */
 import type { ChangeTransport } from '../../../ports/changes.js';
 import type { Credentials } from '../../../ports/tls.js';
+import { loadModule } from '../../system/load-module.js';
 import { paced } from './paced-transport.js';
 
 export function lazyChangeTransport(credentials?: Credentials): ChangeTransport {
   let loading: Promise<ChangeTransport> | undefined;
   return {
     follow: (address, range, since, listener, node) => {
-      loading ??= import('./watch-client.js').then(({ GrpcChangeTransport }) =>
+      loading ??= loadModule('watches', import('./watch-client.js')).then(({ GrpcChangeTransport }) =>
         paced(new GrpcChangeTransport(credentials)),
       );
       let isOver = false;

@@ -1,4 +1,6 @@
 /** Tests the errors that AdminClient reports for failed calls. */
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { AdminClient } from '../../../../src/adapters/grpc/admin/admin-client.js';
 import type { GrpcServerOptions } from '../../../../src/adapters/grpc/grpc-server.js';
@@ -51,4 +53,30 @@ test('a membership change without a response is not a definite failure', async (
   await server.stop();
   const error = await t.throwsAsync(client.changeMembers({ kind: 'remove', node: 'n1' }, 5_000));
   t.like(error, { code: 'UNAVAILABLE', definite: false, retryable: true });
+});
+
+test.serial('a call after a long idle time does not use a connection that a firewall may have forgotten', async (t) => {
+  const { server } = await connected(t);
+  const sockets: Socket[] = [];
+  const firewall = createServer((near) => {
+    const far = connect(Number(server.address.split(':').at(-1)), '127.0.0.1');
+    for (const socket of [near, far]) sockets.push(socket.on('error', () => undefined));
+    near.pipe(far).pipe(near);
+  });
+  await once(firewall.listen(0, '127.0.0.1'), 'listening');
+  const client = new AdminClient(`127.0.0.1:${(firewall.address() as AddressInfo).port}`, new MsgpackValueCodec());
+  const { now } = Date;
+  t.teardown(() => {
+    Date.now = now;
+    client.close();
+    firewall.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  let nowMs = now();
+  Date.now = () => nowMs;
+  for (let call = 0; call < 2; call += 1) await client.conflicts('', 1, 20_000);
+  t.is(sockets.length, 2, 'calls in quick succession share a connection');
+  for (const socket of sockets) socket.unpipe();
+  nowMs += 60_000;
+  await t.notThrowsAsync(client.conflicts('', 1, 20_000));
 });

@@ -1,0 +1,16 @@
+/** The state that follows asynchronous work, such as the stores of AsyncLocalStorage and the active trace span. */
+export interface AsyncContext {
+  /** Runs `task` now. Timers, sockets and promises that it creates inherit this context. */
+  run<T>(task: () => T): T;
+}
+
+export interface AsyncContexts {
+  /** The context of work that serves many callers, and so belongs to none. */
+  readonly shared: AsyncContext;
+  current(): AsyncContext;
+}
+
+const UNCHANGED: AsyncContext = { run: (task) => task() };
+
+/** For a process that keeps no state in async contexts. */
+export const NO_CONTEXTS: AsyncContexts = { shared: UNCHANGED, current: () => UNCHANGED };
