@@ -165,3 +165,11 @@ test('writes that need consensus at every level are not sampled', (t) => {
   cluster.written('n1', key, 'plain');
   t.is(next(cluster, 'n1').counterfactual.writes, 1);
 });
+
+test('a reserving read is counted, but not sampled', (t) => {
+  const cluster = new TestCluster({ counterfactualShare: 1 });
+  cluster.value(cluster.get('n1', cluster.key('n1'), { reservation: { client: 'a', action: 'acquire' } }));
+  const sample = next(cluster, 'n1');
+  t.is(traffic(sample, 'QUORUM').reads.count, 1);
+  t.is(sample.counterfactual.reads, 0);
+});
