@@ -13,6 +13,7 @@ import { locateCluster, locateNodes, preferLocalCluster, usesClusterFile } from 
 import { example, perform } from '../program.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
+import { printable } from '../terminal/printable.js';
 import { topView, type TopSnapshot } from '../terminal/top-view.js';
 
 interface TopOptions extends NodesOptions {
@@ -110,12 +111,13 @@ class LiveScreen {
   #quit: (() => void) | undefined;
 
   draw(lines: readonly string[]): void {
+    const frame = printable(lines.join('\n'));
     if (!this.#out.isTTY) {
-      this.#out.write(`${lines.join('\n')}\n\n`);
+      this.#out.write(`${frame}\n\n`);
       return;
     }
     this.#open();
-    const rows = lines.join('\n').split('\n').slice(0, this.#out.rows);
+    const rows = frame.split('\n').slice(0, this.#out.rows);
     this.#out.write(`${HOME}${rows.map((row) => row + END_OF_LINE).join('\n')}${REST_OF_SCREEN}`);
   }
 
