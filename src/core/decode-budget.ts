@@ -17,12 +17,57 @@ const SET_MODE_PROPERTY_COST = 5;
 const SET_MODE_CHARACTER_COST = 0.25;
 const EMOJI_SEQUENCE_COST = 500;
 
-/** The budget for building one value. Its methods throw INVALID_ARGUMENT once it is spent. */
+/**
+ * The estimated heap bytes that a conversion holds for each kind of object, including its converted copy. Such an
+ * object can take a single byte of input.
+ */
+const HEAP_BYTES = {
+  /** An array or an object as JSON.parse builds it. */
+  parsed: 56,
+  container: 112,
+  /** The additional storage of an object that has a field such as "9". */
+  indexed: 300,
+  /** The hidden classes that V8 and the encoder create for a new list of field names, and for each name in it. */
+  shape: 600,
+  shapeField: 500,
+  /** A Date, a RegExp, bytes or a typed array. */
+  builtIn: 300,
+  collection: 500,
+  error: 1_500,
+} as const;
+/** Half of the heap of a node with 512 MiB. */
+const HEAP_BYTES_MAX = 128 * 1024 * 1024;
+
+/** The budget for building the values of one request. Its methods throw INVALID_ARGUMENT once it is spent. */
 export class DecodeBudget {
   #insertMs = 0;
   #patternCost = 0;
+  #heapBytes = 0;
+  #shapes: Set<string> | undefined;
 
   constructor(private readonly clocks: ProcessClocks) {}
+
+  /** Call this before creating an object. */
+  allocate(kind: keyof typeof HEAP_BYTES, count = 1): void {
+    this.#heapBytes += HEAP_BYTES[kind] * count;
+    if (this.#heapBytes > HEAP_BYTES_MAX)
+      throw invalidArgument('there are too many objects for one request (use fewer or smaller values, or bytes)');
+  }
+
+  object<T>(names: readonly string[], valueOf: (name: string) => T): Record<string, T> {
+    this.allocate('container');
+    if (names.some(mayBeIndex)) this.allocate('indexed');
+    return compactObject(names, valueOf);
+  }
+
+  /** Call this for each object that will be encoded. */
+  chargeShape(names: readonly string[]): void {
+    const shapes = (this.#shapes ??= new Set());
+    const { size } = shapes;
+    if (shapes.add(JSON.stringify(names)).size === size) return;
+    this.allocate('shape');
+    this.allocate('shapeField', names.length);
+  }
 
   map(entries: readonly (readonly [unknown, unknown])[]): Map<unknown, unknown> {
     const map = new Map<unknown, unknown>();
@@ -50,6 +95,7 @@ export class DecodeBudget {
   }
 
   #insert<T>(items: readonly T[], insert: (item: T) => unknown): void {
+    this.allocate('collection');
     if (items.length <= INSERTS_PER_CHECK) return items.forEach(insert);
     const { clocks } = this;
     const [spentMs, seconds, micros] = [this.#insertMs, clocks.uptime(), clocks.cpuUsage().user];
@@ -62,6 +108,11 @@ export class DecodeBudget {
         throw invalidArgument('the keys of a Map or Set have too many hash collisions (store an array)');
     }
   }
+}
+
+function mayBeIndex(name: string): boolean {
+  const first = name.charCodeAt(0);
+  return first >= 0x30 && first <= 0x39;
 }
 
 /** An index so large that V8 permanently keeps the object's integer keys in a dictionary. */

@@ -119,26 +119,47 @@ function base64({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
   return Buffer.from(buffer, byteOffset, byteLength).toString('base64');
 }
 
-/**
- * Converts tagged JSON to a value. Throws INVALID_ARGUMENT for a malformed tag or a value beyond the limits. A server
- * must pass a budget.
- */
+/** Parses and converts a user's tagged JSON in a server. Throws INVALID_ARGUMENT, also once the budget is spent. */
+export function valueFromJsonText(text: string, budget: DecodeBudget): unknown {
+  chargeParsing(text, budget);
+  return fromJson(parseJson(text), 1, budget);
+}
+
+/** Converts tagged JSON to a value. Throws INVALID_ARGUMENT for a malformed tag or a value beyond the limits. */
 export function fromJson(json: Json, depth = 1, budget?: DecodeBudget): unknown {
   if (json === null || typeof json !== 'object') return json;
   if (depth > NESTING_MAX) throw invalidArgument(`a value may be nested at most ${NESTING_MAX} deep`);
   const convert = (item: Json): unknown => fromJson(item, depth + 1, budget);
-  if (Array.isArray(json)) return (json as readonly Json[]).map(convert);
+  if (Array.isArray(json)) {
+    budget?.allocate('container');
+    return (json as readonly Json[]).map(convert);
+  }
   const object = json as Fields;
   const mark = markOf(object);
-  return mark === undefined ? fieldsOf(object, convert) : markedValue(mark, object[mark]!, convert, budget);
+  if (mark === undefined) return fieldsOf(object, convert, budget);
+  const kind = ALLOCATIONS[mark];
+  if (kind !== undefined) budget?.allocate(kind);
+  return markedValue(mark, object[mark]!, convert, budget);
 }
 
 type Fields = { readonly [key: string]: Json };
 type Convert = (item: Json) => unknown;
 
-function fieldsOf(fields: Fields, convert: Convert): Record<string, unknown> {
-  return compactObject(Object.keys(fields), (name) => convert(fields[name]!));
+function fieldsOf(fields: Fields, convert: Convert, budget: DecodeBudget | undefined): Record<string, unknown> {
+  const names = Object.keys(fields);
+  const valueOf = (name: string): unknown => convert(fields[name]!);
+  budget?.chargeShape(names);
+  return budget?.object(names, valueOf) ?? compactObject(names, valueOf);
 }
+
+/** What each tag allocates. The budget builds collections and objects itself. */
+const ALLOCATIONS: Partial<Record<Mark, 'builtIn' | 'error'>> = {
+  $bytes: 'builtIn',
+  $date: 'builtIn',
+  $buffer: 'builtIn',
+  $regexp: 'builtIn',
+  $error: 'error',
+};
 
 function markedValue(mark: Mark, content: Json, convert: Convert, budget: DecodeBudget | undefined): unknown {
   switch (mark) {
@@ -163,7 +184,7 @@ function markedValue(mark: Mark, content: Json, convert: Convert, budget: Decode
       return errorOf(listOf(mark, content), convert);
     case '$object':
       if (content === null || typeof content !== 'object' || Array.isArray(content)) throw malformed(mark, 'an object');
-      return fieldsOf(content as Fields, convert);
+      return fieldsOf(content as Fields, convert, budget);
   }
 }
 
@@ -315,6 +336,26 @@ export function checkStructure(text: string): void {
       if (parts > JSON_PARTS_MAX)
         throw invalidArgument(`it has too many elements for a value of ${VALUE_BYTES_MAX} bytes`);
     }
+  }
+}
+
+/** A field name of digits, any of which may be escaped. */
+const INDEX_NAME = /"[\d\\u]{1,60}"\s*:/y;
+
+/** Charges the objects that JSON.parse would create, because it cannot be interrupted. */
+function chargeParsing(text: string, budget: DecodeBudget): void {
+  let hasIndex = false;
+  for (let at = 0; at < text.length; at += 1) {
+    const character = text[at];
+    if (character === '[' || character === '{') budget.allocate('parsed');
+    if (character === '{' || character === '}') hasIndex = false;
+    if (character !== '"') continue;
+    INDEX_NAME.lastIndex = at;
+    if (!hasIndex && INDEX_NAME.test(text)) {
+      hasIndex = true;
+      budget.allocate('indexed');
+    }
+    at = endOfString(text, at);
   }
 }
 

@@ -3,6 +3,7 @@
  * are batched per event loop iteration.
  */
 import type { Micros } from '../core/register/ballot.js';
+import { FRAME_BYTES_MAX } from '../core/defaults.js';
 import { FulcrumError } from '../core/errors.js';
 import type { Reply, ValueReply } from '../core/request.js';
 import type { Access, Identity } from '../ports/access.js';
@@ -115,12 +116,14 @@ export class InProcessPipe implements Pipe {
   }
 
   #reply(id: number, reply: Reply): void {
-    if (this.#replies.push({ id, reply }) > 1) return;
-    this.#later(() => {
-      const replies = this.#replies;
-      this.#replies = [];
-      this.#events.replied(replies, this.#deps.now());
-    });
+    if (this.#replies.push({ id, reply }) === 1) this.#later(() => this.#deliver());
+  }
+
+  #deliver(): void {
+    const replies = this.#replies;
+    this.#replies = replies.splice(batchLength(replies));
+    if (this.#replies.length > 0) this.#later(() => this.#deliver());
+    this.#events.replied(replies, this.#deps.now());
   }
 
   #later(run: () => void): void {
@@ -128,4 +131,14 @@ export class InProcessPipe implements Pipe {
       if (!this.#isClosed) run();
     });
   }
+}
+
+/** The client decodes a whole batch before it releases any value, and decoding can expand a value a hundredfold. */
+function batchLength(replies: readonly PipeReply[]): number {
+  let bytes = 0;
+  const end = replies.findIndex(({ reply }, index) => {
+    if (reply.kind === 'value' && reply.encoding === 'msgpack') bytes += reply.value?.length ?? 0;
+    return index > 0 && bytes > FRAME_BYTES_MAX;
+  });
+  return end < 0 ? replies.length : end;
 }

@@ -14,4 +14,6 @@ export interface ValueCodec {
   encode(value: unknown): EncodedValue;
   /** Returns a value that shares no memory with `bytes`. Throws if they are not valid for `encoding`. */
   decode(bytes: Uint8Array, encoding: ValueEncoding): unknown;
+  /** For a codec that limits the work of decoding: returns one that applies the limit to all its values together. */
+  withSharedBudget?(): ValueCodec;
 }

@@ -1,6 +1,6 @@
 /** Feeds mutations of valid input to the decoders that users can reach. wire/hostile-frames.test.ts covers frames. */
 import test from 'ava';
-import { messageProblem } from '../../src/adapters/grpc/unary/message-check.js';
+import { messageProblem } from '../../src/adapters/grpc/message-check.js';
 import { jsonFromStored, storedFromJson } from '../../src/adapters/grpc/unary/unary-json.js';
 import { CodecError } from '../../src/adapters/wire/codec-error.js';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';

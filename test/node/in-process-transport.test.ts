@@ -1,4 +1,6 @@
 import test from 'ava';
+import { NO_BALLOT } from '../../src/core/register/ballot.js';
+import { NO_VERSION } from '../../src/core/register/version.js';
 import type { Reply } from '../../src/core/request.js';
 import type { Grants } from '../../src/core/permissions.js';
 import { InProcessTransport } from '../../src/node/in-process-transport.js';
@@ -22,10 +24,10 @@ class Told implements PipeEvents {
   closed = (reason: Error & { readonly code?: string }): unknown => this.all.push(['closed', reason.code]);
 }
 
-function pipes(users: Access = createRegistry()) {
+function pipes(users: Access = createRegistry(), kv = new FakeKv()) {
   const clock = new FakeClock();
   const all = new InProcessTransport({
-    kv: new FakeKv(),
+    kv,
     access: users,
     hello: () => HELLO,
     now: () => HELLO.clock,
@@ -52,6 +54,17 @@ test('an in-process client receives a Hello, then one batch of replies per event
     ['changed'],
     ['closed', undefined],
   ]);
+});
+
+test('a batch of replies has at most 1 MiB of values to decode', async (t) => {
+  const kv = new FakeKv();
+  const value = new Uint8Array(500_000);
+  kv.stored.set('k', { value, encoding: 'msgpack', version: NO_VERSION, accepted: NO_BALLOT });
+  const { clock, all, told } = pipes(undefined, kv);
+  all.open('redis', undefined, told).send([1, 2, 3].map((id) => ({ id, request: GET })));
+  await clock.turn();
+  await clock.turn();
+  t.deepEqual(told.all, [['opened'], ['replied', '1 value', '2 value'], ['replied', '3 value']]);
 });
 
 test('an in-process stream requires a valid user and closes when that user is removed', async (t) => {

@@ -1,8 +1,10 @@
 /** Authenticates and authorizes gRPC calls, and rechecks open streams when users change. */
 import type { Metadata, sendUnaryData, UntypedHandleCall } from '@grpc/grpc-js';
 import { ALL_RIGHTS, type Right } from '../../core/permissions.js';
+import { REQUIRED_RIGHTS, type KeyUse } from '../../core/required-rights.js';
 import type { Access, Identity } from '../../ports/access.js';
-import { refusal, type CallStatus } from './grpc-errors.js';
+import { failure, refusal, type CallStatus } from './grpc-errors.js';
+import { parseRequest } from './request-parsing.js';
 
 /** The subset of a grpc-js call that this module uses. */
 interface Call {
@@ -41,22 +43,25 @@ export class AuthGuard {
     return 'code' in who ? refusal(who.code, who.message) : who;
   }
 
-  /** Returns the refusal for a caller who may not read the key. */
-  checkRead(call: Pick<Call, 'metadata' | 'getAuthContext'>, key: string): CallStatus | undefined {
-    const who = this.identify(call);
-    return 'details' in who ? who : this.#lacks(who, 'read', key);
+  /** Returns the refusal for a caller who lacks a permission that this use of the key needs. */
+  checkKey(who: Identity, use: KeyUse, key: string): CallStatus | undefined {
+    for (const right of REQUIRED_RIGHTS[use]) {
+      const why = this.access.refusal(who, right, key);
+      if (why !== undefined) return failure(why);
+    }
+    return undefined;
   }
 
-  /** Restricts the handlers to administrators. Calls `audit` for each authorized request, for auditing. */
+  /** Restricts the handlers to administrators, and parses only their requests. Calls `audit` for each such request. */
   forAdmins(
     handlers: Readonly<Record<string, UntypedHandleCall>>,
     audit: (method: string, who: Identity, request: unknown) => void = () => undefined,
   ): Record<string, UntypedHandleCall> {
     return Object.fromEntries(
       Object.entries(handlers).map(([method, handle]) => {
-        const guarded = (call: Call & { readonly request?: unknown }, answer?: sendUnaryData<object>): void => {
+        const guarded = (call: Call & { request: unknown }, answer?: sendUnaryData<object>): void => {
           const who = this.identify(call);
-          const why = 'details' in who ? who : this.#lacks(who, 'admin');
+          const why = 'details' in who ? who : (this.#lacks(who, 'admin') ?? parseRequest(call));
           if (why === undefined) {
             audit(method, who as Identity, call.request);
             if (answer === undefined) this.watch(call, () => this.#recheck(call, who as Identity));
@@ -87,8 +92,8 @@ export class AuthGuard {
     if (why !== undefined) call.emit('error', why);
   }
 
-  #lacks(who: Identity, right: Right, prefix = ''): CallStatus | undefined {
-    const why = this.access.refusal(who, right, prefix);
+  #lacks(who: Identity, right: Right): CallStatus | undefined {
+    const why = this.access.refusal(who, right, '');
     return why && refusal(why.code, why.message);
   }
 }

@@ -146,9 +146,9 @@ export class GrpcLinks implements PeerTransport {
   }
 
   /** Checks that the caller's certificate matches the host of the node it claims to be, to prevent impersonation. */
-  #certificateProblem(node: string, call: FrameCall): string | undefined {
+  #certificateProblem(node: string | undefined, call: FrameCall): string | undefined {
     const { tls } = this.#options;
-    const address = this.#addresses.get(node);
+    const address = node === undefined ? undefined : this.#addresses.get(node);
     if (tls === undefined) return undefined;
     const name = address === undefined ? undefined : (tls.name ?? hostOf(address));
     return certificateProblem(name, call.getAuthContext().sslPeerCertificate);

@@ -23,7 +23,8 @@ import { addReflection } from './unary/reflection.js';
 import { serverCredentialsWith } from './server-credentials.js';
 import { FairScheduler } from './fair-scheduler.js';
 import { UnreadReplies } from './reply-queue.js';
-import { UnaryServer, withStrictParsing } from './unary/unary-server.js';
+import { withDeferredParsing } from './request-parsing.js';
+import { UnaryServer } from './unary/unary-server.js';
 import { watchHandler } from './watch/watch-server.js';
 
 export interface GrpcServerOptions extends AdminHandlerDeps {
@@ -90,18 +91,18 @@ class RunningServer implements GrpcServer {
     this.#pipes = new PipeServer({ ...options, ...shared, log: new RateLimitedLog(options.log, options.clock) });
     const { kv, hello, mint } = options;
     const unary = new UnaryServer({ kv, policy: () => hello().policy, mint, ...shared });
-    this.#server.addService(withStrictParsing(KV_SERVICE), {
+    this.#server.addService(withDeferredParsing(KV_SERVICE), {
       ...unary.handlers,
       Pipe: this.#pipe(),
       Watch: watchHandler(options.changes, guard, () => hello().process.node),
     });
     this.#server.addService(PEER_SERVICE, { Link: options.link as UntypedHandleCall });
     const handlers = { ...adminHandlers(options), ...userHandlers(options.users) };
-    this.#server.addService(ADMIN_SERVICE, {
+    this.#server.addService(withDeferredParsing(ADMIN_SERVICE), {
       ...guard.forAdmins(handlers, this.#audit),
       Inspect: inspectHandler(options, guard),
     });
-    this.#server.addService(CHAOS_SERVICE, guard.forAdmins(chaosHandlers(options.chaos)));
+    this.#server.addService(withDeferredParsing(CHAOS_SERVICE), guard.forAdmins(chaosHandlers(options.chaos)));
     this.#health.addToServer(this.#server);
     addReflection(this.#server);
   }

@@ -22,15 +22,18 @@ export const CHAOS_SERVICE = serviceOf('fulcrum.v1.Chaos');
 /** A message's strings and nested messages, by field number. */
 export type TextFields = ReadonlyMap<number, 'string' | TextFields>;
 
-/** Locates the strings in a Kv method's request message. */
-export function textFieldsOf(method: string): TextFields {
-  const { resolvedRequestType } = ROOT.lookupService(KV_SERVICE_NAME).methods[method]!;
-  return textFieldsIn(resolvedRequestType!);
+/** Returns the request type of the method at `path`, such as `/fulcrum.v1.Kv/Get`. */
+export function requestTypeOf(path: string): protobuf.Type {
+  const [, service, method] = path.split('/');
+  return ROOT.lookupService(service!).methods[method!]!.resolvedRequestType!;
 }
 
-function textFieldsIn({ fieldsArray }: protobuf.Type): TextFields {
+/** Locates the strings in a message. */
+export function textFieldsIn({ fieldsArray }: protobuf.Type): TextFields {
   const fields = new Map<number, 'string' | TextFields>();
-  for (const { id, type, resolvedType } of fieldsArray) {
+  for (const { id, type, resolvedType, map } of fieldsArray) {
+    // A map's `type` describes its values, but the field holds an entry message.
+    if (map) continue;
     if (type === 'string') fields.set(id, type);
     else if (resolvedType instanceof protobuf.Type) fields.set(id, textFieldsIn(resolvedType));
   }

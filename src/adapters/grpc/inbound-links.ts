@@ -24,8 +24,11 @@ interface InboundLinksOptions {
   readonly isPeer: (node: string) => boolean;
   /** The cluster secret that callers must prove they know. Undefined if certificates authenticate them. */
   readonly secret: Uint8Array | undefined;
-  /** Returns why the caller's certificate is invalid for `node`, or undefined if it is valid or TLS is off. */
-  readonly certificateProblem: (node: string, call: FrameCall) => string | undefined;
+  /**
+   * Returns why the caller's certificate is invalid for `node`, or for every node if `node` is undefined. Returns
+   * undefined if it is valid or TLS is off.
+   */
+  readonly certificateProblem: (node: string | undefined, call: FrameCall) => string | undefined;
   readonly log: RateLimitedLog;
 }
 
@@ -55,6 +58,8 @@ export class InboundLinks {
           proof = undefined;
           return;
         }
+        const notNode = link === undefined ? certificateProblem(undefined, call) : undefined;
+        if (notNode !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason: notNode });
         const frame = decodeLinkRequest(bytes);
         if ((frame.kind === 'hello') !== (link === undefined))
           throw new CodecError('the handshake must come first on a stream, and only once');

@@ -3,7 +3,7 @@
  * bound: it compiles code for records, parses regular expressions, captures stacks and converts any value to a string.
  */
 import { Unpackr } from 'msgpackr';
-import { compactObject, DecodeBudget } from '../../core/decode-budget.js';
+import { DecodeBudget } from '../../core/decode-budget.js';
 import { NESTING_MAX } from '../../core/defaults.js';
 import { CodecError } from './codec-error.js';
 
@@ -34,13 +34,16 @@ interface Bundle {
 
 export class BoundedValueReader {
   readonly #bytes: Buffer;
-  readonly #budget = new DecodeBudget(process);
+  readonly #budget: DecodeBudget;
+  /** Patterns are limited per value, because only re-encoding that value compiles them. */
+  readonly #patterns = new DecodeBudget(process);
   /** Definitions by record id. A second id byte, if any, is in bits 8 to 15. */
   readonly #records = new Map<number, { readonly names: readonly string[]; readonly idBytes: number }>();
   #bundle: Bundle | undefined;
   #at = 0;
 
-  constructor({ buffer, byteOffset, length }: Uint8Array) {
+  constructor({ buffer, byteOffset, length }: Uint8Array, budget = new DecodeBudget(process)) {
+    this.#budget = budget;
     this.#bytes = Buffer.from(buffer, byteOffset, length);
   }
 
@@ -70,7 +73,7 @@ export class BoundedValueReader {
     if (token >= 0xd4) return this.#extension(this.#at - 1, 1 << (token - 0xd4), depth);
     if (token >= 0xca) return this.#number(token);
     if (token >= 0xc7) return this.#extension(this.#at - 1, this.#uint(1 << (token - 0xc7)), depth);
-    if (token >= 0xc4) return Buffer.from(this.#bytes.subarray(this.#skip(this.#uint(1 << (token - 0xc4))), this.#at));
+    if (token >= 0xc4) return this.#binary(this.#uint(1 << (token - 0xc4)));
     if (token === 0xc1) return this.#bundledText(depth);
     return token === 0xc0 ? null : token === 0xc3;
   }
@@ -98,7 +101,13 @@ export class BoundedValueReader {
     return this.#bytes.toString('utf8', this.#skip(length), this.#at);
   }
 
+  #binary(length: number): Buffer {
+    this.#budget.allocate('builtIn');
+    return Buffer.from(this.#bytes.subarray(this.#skip(length), this.#at));
+  }
+
   #array(length: number, depth: number): unknown[] {
+    this.#budget.allocate('container');
     // A long array grows as its items arrive, so that a false length allocates nothing.
     const items = new Array<unknown>(Math.min(length, 16));
     for (let index = 0; index < length; index += 1) items[index] = this.#value(depth + 1);
@@ -120,12 +129,14 @@ export class BoundedValueReader {
       case BIGINT:
       case TYPED_ARRAY:
       case TIMESTAMP:
+        this.#budget.allocate('builtIn');
         return leaves.unpack(this.#bytes.subarray(start, this.#at));
       case RECORD:
         return this.#defineRecord(payloadAt, length, depth);
       case SET:
         return this.#budget.set(this.#parts(depth));
       case ERROR:
+        this.#budget.allocate('error');
         return stacklessError(this.#parts(depth));
       case REGEXP:
         return this.#regexp(this.#parts(depth));
@@ -148,21 +159,21 @@ export class BoundedValueReader {
     if (idBytes !== 1 && idBytes !== 2) throw new CodecError('a record id is malformed');
     const names = this.#parts(depth).map(fieldName);
     this.#records.set((this.#bytes.readUIntLE(idAt, idBytes) & 0xff3f) | 0x40, { names, idBytes });
-    return compactObject(names, () => this.#value(depth + 1));
+    return this.#budget.object(names, () => this.#value(depth + 1));
   }
 
   #record(token: number, depth: number): object {
     const first = this.#records.get(token)!;
     const names = first.idBytes === 1 ? first.names : this.#records.get(token | (this.#uint(1) << 8))?.names;
     if (names === undefined) throw new CodecError('a record is not defined');
-    return compactObject(names, () => this.#value(depth + 1));
+    return this.#budget.object(names, () => this.#value(depth + 1));
   }
 
   /** Returns a RegExp that only carries the source and flags. A server prints or re-encodes it, and never matches. */
   #regexp([source, flags = '']: readonly unknown[]): RegExp {
     if (typeof source !== 'string' || typeof flags !== 'string') throw new CodecError('a RegExp is malformed');
-    // Re-encoding compiles the pattern.
-    this.#budget.chargePattern(source, flags);
+    this.#budget.allocate('builtIn');
+    this.#patterns.chargePattern(source, flags);
     return Object.defineProperties(/(?:)/, { source: { value: source }, flags: { value: flags } });
   }
 

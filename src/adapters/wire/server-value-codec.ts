@@ -1,5 +1,7 @@
+import { DecodeBudget } from '../../core/decode-budget.js';
 import { messageOf } from '../../core/errors.js';
 import type { ValueEncoding } from '../../core/register/state.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
 import { BoundedValueReader } from './bounded-value-reader.js';
 import { CodecError } from './codec-error.js';
 import { hasErrorTrailer, unpackWithErrorTrailer } from './error-trailer.js';
@@ -8,13 +10,18 @@ import { MsgpackValueCodec } from './value-codec.js';
 /** The codec of a process that serves several users, where one user's value must not stall the others. */
 export class ServerValueCodec extends MsgpackValueCodec {
   /** Throws a CodecError for a malformed or too costly value. */
-  override decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
+  override decode(bytes: Uint8Array, encoding: ValueEncoding, budget?: DecodeBudget): unknown {
     if (encoding === 'bytes') return super.decode(bytes, encoding);
     try {
-      if (!hasErrorTrailer(bytes)) return new BoundedValueReader(bytes).readAll(1)[0];
-      return unpackWithErrorTrailer(bytes, (body) => new BoundedValueReader(body).readAll(2));
+      if (!hasErrorTrailer(bytes)) return new BoundedValueReader(bytes, budget).readAll(1)[0];
+      return unpackWithErrorTrailer(bytes, (body) => new BoundedValueReader(body, budget).readAll(2));
     } catch (cause) {
       throw cause instanceof CodecError ? cause : new CodecError(messageOf(cause), { cause });
     }
+  }
+
+  withSharedBudget(): ValueCodec {
+    const budget = new DecodeBudget(process);
+    return { encode: (value) => this.encode(value), decode: (bytes, encoding) => this.decode(bytes, encoding, budget) };
   }
 }

@@ -15,7 +15,12 @@ import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/slab-
 import { ByteReader, ByteWriter, ID_BYTES, textBytes, VERSION_BYTES } from '../../core/transaction/byte-cursor.js';
 import type { Attempt, Intent, Lock, PendingWrite, Release } from '../../core/register/intent.js';
 import { SLOT_COUNT } from '../../core/transaction/slot.js';
-import { TRANSACTION_ACTIONS, type Transaction, type TransactionItem } from '../../core/register/transaction.js';
+import {
+  TRANSACTION_ACTIONS,
+  TRANSACTION_KEYS_MAX,
+  type Transaction,
+  type TransactionItem,
+} from '../../core/register/transaction.js';
 import { CodecError } from './codec-error.js';
 
 type Transactional = Transaction | Lock | Release;
@@ -108,7 +113,10 @@ function readBody(reader: ByteReader, expect: Expectation | null): Transactional
   if (kind === 'release')
     return { kind, attempt: reader.id(), stamp: reader.uint8(1) === 1 ? reader.version() : null, expect };
   const action = TRANSACTION_ACTIONS[reader.uint8(TRANSACTION_ACTIONS.length - 1)]!;
-  return { kind, action, items: reader.list(reader.uint16(), readItem), expect };
+  const count = reader.uint16();
+  if (count > TRANSACTION_KEYS_MAX)
+    throw new RangeError(`it may have at most ${TRANSACTION_KEYS_MAX} keys, not ${count}`);
+  return { kind, action, items: reader.list(count, readItem), expect };
 }
 
 function writeItem(writer: ByteWriter, { key, expect, write }: TransactionItem): void {

@@ -78,8 +78,9 @@ class PageBuilder implements ReadPage {
   }
 
   decode(): ScanItem[] {
+    const codec = this.codec.withSharedBudget?.() ?? this.codec;
     return this.#replies.map((reply, at) => {
-      const result = toGetResult(this.keys[at]!, reply, this.codec);
+      const result = toGetResult(this.keys[at]!, reply, codec);
       if (result instanceof Error) throw result;
       return itemOf(result);
     });

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { DecodeBudget } from '../../core/decode-budget.js';
 import { invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
-import { fromJson, JsonSizeBudget, parseJson, toJson } from '../../core/json-value.js';
+import { JsonSizeBudget, toJson, valueFromJsonText } from '../../core/json-value.js';
 import type { ValueText } from './key-api.js';
 
 const PREVIEW_LENGTH = 200;
@@ -23,7 +23,7 @@ export function toValueText(value: unknown): ValueText {
 export function fromValueText({ format, text }: ValueText): unknown {
   if (format !== 'json') return format === 'text' ? text : Buffer.from(text);
   try {
-    return fromJson(parseJson(text), 1, new DecodeBudget(process));
+    return valueFromJsonText(text, new DecodeBudget(process));
   } catch (error) {
     throw invalidArgument(
       `The value was not saved: ${withoutFinalPeriod(messageOf(error))}. Correct the JSON, or choose the type "text".`,

@@ -6,7 +6,7 @@ import type { Receipt } from '../../core/receipt.js';
 import { DecodeBudget } from '../../core/decode-budget.js';
 import { invalidArgument } from '../../core/errors.js';
 import { JSON_TYPE } from '../http-server.js';
-import { parseJson, fromJson, toJson } from '../../core/json-value.js';
+import { toJson, valueFromJsonText } from '../../core/json-value.js';
 
 interface Representation {
   readonly type: string;
@@ -27,7 +27,7 @@ export function valueOf(body: Buffer, contentType: string | undefined): unknown 
 
 function fromBody(text: string): unknown {
   try {
-    return fromJson(parseJson(text), 1, new DecodeBudget(process));
+    return valueFromJsonText(text, new DecodeBudget(process));
   } catch (cause) {
     return refuse(`Invalid JSON body: ${(cause as Error).message}.`, cause);
   }

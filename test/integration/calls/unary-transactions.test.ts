@@ -2,8 +2,8 @@
 import type { ServiceError } from '@grpc/grpc-js';
 import test from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
-import { textFieldsOf } from '../../../src/adapters/grpc/grpc-services.js';
-import { messageProblem } from '../../../src/adapters/grpc/unary/message-check.js';
+import { requestTypeOf, textFieldsIn } from '../../../src/adapters/grpc/grpc-services.js';
+import { messageProblem } from '../../../src/adapters/grpc/message-check.js';
 import { connect, type Client } from '../../../src/index.js';
 import { until } from '../../until.js';
 import { ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
@@ -86,7 +86,10 @@ test.serial('invalid requests are refused with the reason, and write nothing', a
   ] as const)
     t.is(codeOf(await t.throwsAsync(call(method, request), { message })), 'INVALID_ARGUMENT');
   t.deepEqual(await valuesOf('valid'), [undefined]);
-  t.regex(messageProblem(Buffer.from('0a030a01ff', 'hex'), textFieldsOf('Commit'))!, /not UTF-8/);
+  t.regex(
+    messageProblem(Buffer.from('0a030a01ff', 'hex'), textFieldsIn(requestTypeOf('/fulcrum.v1.Kv/Commit')))!,
+    /not UTF-8/,
+  );
 });
 
 test.serial('transactions work through a load balancer', async (t) => {

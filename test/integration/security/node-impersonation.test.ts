@@ -82,6 +82,7 @@ test('a client certificate cannot open a peer link', async (t) => {
     const { code, details } = await attack(raw, forgery(cluster, id));
     t.is(code, status.PERMISSION_DENIED);
     t.regex(details, /^Link refused: the caller's certificate is for clients/);
+    t.is((await attack(raw, [Buffer.from('not a frame')])).code, status.PERMISSION_DENIED, 'no frame is decoded');
   }
   t.true(await isUntouched(client));
 });

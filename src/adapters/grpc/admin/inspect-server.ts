@@ -8,13 +8,18 @@ import type { ReplicaRecord } from '../../../core/register/register.js';
 import { formatVersion } from '../../../core/register/version.js';
 import type { AuthGuard } from '../auth-guard.js';
 import { failure, refusal, type CallStatus } from '../grpc-errors.js';
+import { parseRequest } from '../request-parsing.js';
 import type { AdminHandlerDeps } from './admin-server.js';
 import type { ReportedLock } from '../../../core/live/replica-comparison.js';
 
 export function inspectHandler({ admin, hello }: AdminHandlerDeps, guard: AuthGuard): UntypedHandleCall {
   return (call: ServerUnaryCall<{ readonly key: string }, object>, answer: sendUnaryData<object>): void => {
+    const who = guard.identify(call);
+    if ('details' in who) return answer(who);
+    const malformed = parseRequest(call);
+    if (malformed !== undefined) return answer(malformed);
     const { key } = call.request;
-    const refused = guard.checkRead(call, key) ?? keyRefusal(key);
+    const refused = guard.checkKey(who, 'get', key) ?? keyRefusal(key);
     if (refused !== undefined) return answer(refused);
     admin.inspect(key, ({ voters, learners, addresses, record }) => {
       const { process, nodes, clock } = hello();

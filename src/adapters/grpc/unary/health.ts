@@ -8,6 +8,8 @@ import { asIs } from '../frame-stream.js';
 
 const SERVICE = 'grpc.health.v1.Health';
 const METHODS = ['Check', 'Watch', 'List'] as const;
+/** A request holds one service name. A watch keeps it, an error repeats it, and neither needs authentication. */
+const REQUEST_BYTES_MAX = 1_024;
 
 /** The service definition and handlers captured from the health library. Handler names are lowercase. */
 interface LoadedHealth {
@@ -57,14 +59,18 @@ export class Health {
 
   #handler(name: string): UntypedHandleCall {
     const handle = async (call: Call, answer?: Answer): Promise<void> => {
+      const refuse = (code: status, details: string): void => {
+        if (answer === undefined) call.emit('error', { code, details });
+        else answer({ code, details });
+      };
+      if ((call.request as Buffer).length > REQUEST_BYTES_MAX)
+        return refuse(status.RESOURCE_EXHAUSTED, `a health request is at most ${REQUEST_BYTES_MAX} bytes`);
       try {
         const { service, handlers } = await (this.#making ??= this.#make());
         call.request = service[name]!.requestDeserialize(call.request as Buffer);
         handlers[name.toLowerCase()]!(call, answer);
       } catch (error) {
-        const refusal = { code: status.INTERNAL, details: String(error) };
-        if (answer === undefined) call.emit('error', refusal);
-        else answer(refusal);
+        refuse(status.INTERNAL, String(error));
       }
     };
     return (call: Call, answer?: Answer) => void handle(call, answer);

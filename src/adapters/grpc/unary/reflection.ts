@@ -7,10 +7,13 @@ import { asIs, type FrameCall } from '../frame-stream.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { frameRefusal } from '../grpc-errors.js';
 import { PROTO_OPTIONS } from '../grpc-services.js';
+import { OversizedMessage } from '../message-framing.js';
 import { PROTO_FILES, PROTO_FOLDER } from '../proto-files.js';
 
 const VERSIONS = ['v1', 'v1alpha'] as const;
 const METHOD = 'ServerReflectionInfo';
+/** A request holds a few names. The reply repeats it, and needs no authentication. */
+const REQUEST_BYTES_MAX = 16 * 1024;
 
 type ServiceRegistry = Pick<Server, 'addService'>;
 type Info = MethodDefinition<unknown, unknown>;
@@ -77,6 +80,7 @@ async function makeReflection(): Promise<ReadonlyMap<string, Reflection>> {
 /** Serves one reflection stream. A malformed request ends the stream, and later requests are ignored. */
 function answer(call: ServerDuplexStream<Buffer, Buffer>, { info, handle }: Reflection): void {
   let isRefused = false;
+  call.on('drain', () => call.resume());
   handle({
     on: (event, listener) => {
       if (event === 'end') call.on('end', () => listener());
@@ -90,7 +94,8 @@ function answer(call: ServerDuplexStream<Buffer, Buffer>, { info, handle }: Refl
         });
     },
     write: (message) => {
-      call.write(info.responseSerialize(message));
+      // Replies are far larger than requests, so a caller that does not read them must wait.
+      if (!call.write(info.responseSerialize(message))) call.pause();
     },
     end: () => {
       call.end();
@@ -99,6 +104,8 @@ function answer(call: ServerDuplexStream<Buffer, Buffer>, { info, handle }: Refl
 }
 
 function parsed(info: Info, bytes: Buffer): unknown {
+  if (bytes.length > REQUEST_BYTES_MAX)
+    return new OversizedMessage(`a reflection request is at most ${REQUEST_BYTES_MAX} bytes`);
   try {
     return info.requestDeserialize(bytes);
   } catch (cause) {

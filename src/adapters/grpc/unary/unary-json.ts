@@ -1,8 +1,11 @@
-/** Converts the JSON encoding of the unary API to and from the stored encoding, which every SDK version reads. */
+/**
+ * Converts the JSON encoding of the unary API to and from the stored encoding, which every SDK version reads. A request
+ * with several values passes one budget for all of them.
+ */
 import { isUtf8 } from 'node:buffer';
 import { DecodeBudget } from '../../../core/decode-budget.js';
 import { invalidArgument, messageOf, withoutFinalPeriod } from '../../../core/errors.js';
-import { fromJson, JsonSizeBudget, parseJson, toJson } from '../../../core/json-value.js';
+import { JsonSizeBudget, toJson, valueFromJsonText } from '../../../core/json-value.js';
 import type { EncodedValue } from '../../../ports/value-codec.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { ServerValueCodec } from '../../wire/server-value-codec.js';
@@ -18,20 +21,20 @@ const ESTIMATE_MAX = 8 * 1024 * 1024;
 const codec = new ServerValueCodec();
 
 /** Throws a CodecError if the document is malformed or would not be read back unchanged. */
-export function storedFromJson(json: Uint8Array): EncodedValue {
+export function storedFromJson(json: Uint8Array, budget = new DecodeBudget(process)): EncodedValue {
   if (!isUtf8(json)) throw new CodecError('the JSON value cannot be stored: it is not UTF-8');
   try {
-    return codec.encode(fromJson(parseJson(new TextDecoder().decode(json)), 1, new DecodeBudget(process)));
+    return codec.encode(valueFromJsonText(new TextDecoder().decode(json), budget));
   } catch (cause) {
     throw new CodecError(`the JSON value cannot be stored: ${withoutFinalPeriod(messageOf(cause))}`, { cause });
   }
 }
 
 /** Throws INVALID_ARGUMENT if the stored bytes cannot be decoded, or are too large as JSON. */
-export function jsonFromStored(stored: Uint8Array): Uint8Array {
+export function jsonFromStored(stored: Uint8Array, budget = new DecodeBudget(process)): Uint8Array {
   let value: unknown;
   try {
-    value = codec.decode(stored, 'msgpack');
+    value = codec.decode(stored, 'msgpack', budget);
   } catch (cause) {
     throw unconvertible(`The stored value cannot be decoded as MessagePack (${messageOf(cause)})`);
   }

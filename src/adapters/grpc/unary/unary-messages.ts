@@ -1,5 +1,6 @@
 /** Validates and converts the messages of proto/kv.proto to internal requests, and replies back to messages. */
 import type { Ballot } from '../../../core/register/ballot.js';
+import type { DecodeBudget } from '../../../core/decode-budget.js';
 import { FRAME_OPERATIONS_MAX, TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
 import { boundProblem, narrowed, restAfter, type KeyRange } from '../../../core/scan/key-range.js';
 import { isLevel, type Level } from '../../../core/level.js';
@@ -109,11 +110,12 @@ export function putRequest(message: UnaryPut, minter: Minter): Request {
 export function storedValueOf(
   message: Pick<UnaryPut, 'value' | 'encoding'>,
   ttlMs: number,
+  budget?: DecodeBudget,
 ): { value: Uint8Array; encoding: ValueEncoding; ttlMs: number } {
   const { value } = message;
   if (!Number.isSafeInteger(ttlMs) || ttlMs > TTL_MS_MAX) throw new CodecError(`ttl_ms is at most ${TTL_MS_MAX}`);
   const given = encodingOf(message.encoding);
-  const { bytes, encoding } = given === 'json' ? storedFromJson(value) : { bytes: value, encoding: given };
+  const { bytes, encoding } = given === 'json' ? storedFromJson(value, budget) : { bytes: value, encoding: given };
   return { value: new Uint8Array(bytes), encoding, ttlMs };
 }
 

@@ -1,4 +1,5 @@
 /** Converts the messages of the unary Scan call. */
+import { DecodeBudget } from '../../../core/decode-budget.js';
 import { PAGE_ITEMS, PAGE_ITEMS_MAX } from '../../../core/defaults.js';
 import { invalidArgument, messageOf, withoutFinalPeriod } from '../../../core/errors.js';
 import { utf8Length } from '../../../core/limits.js';
@@ -43,13 +44,14 @@ export function scanRequest(message: UnaryScan): ScanRequest {
 
 /**
  * Builds the reply. The page ends early before an item that would make it too large for a gRPC client, or that cannot
- * be converted to JSON. Throws INVALID_ARGUMENT if the first item cannot be converted.
+ * be converted to JSON within the page's budget. Throws INVALID_ARGUMENT if the first item cannot be converted.
  */
 export function scanReplyMessage(page: PageReply, asJson: boolean): Sized {
   const items: object[] = [];
+  const budget = asJson ? new DecodeBudget(process) : undefined;
   let bytes = 0;
   for (const [index, key] of page.keys.entries()) {
-    const item = itemOf(key, page.items[index], asJson);
+    const item = itemOf(key, page.items[index], budget);
     if (item instanceof Error && index === 0) throw item;
     if (item instanceof Error || (index > 0 && bytes + item.bytes > JSON_BYTES_MAX)) break;
     items.push(item.message);
@@ -59,11 +61,12 @@ export function scanReplyMessage(page: PageReply, asJson: boolean): Sized {
   return { message: { items, more: through !== null, through: through ?? '' }, bytes };
 }
 
-function itemOf(key: string, read: ValueReply | undefined, asJson: boolean): Sized | Error {
+/** Converts the value to JSON if there is a budget for that. */
+function itemOf(key: string, read: ValueReply | undefined, budget: DecodeBudget | undefined): Sized | Error {
   const keyBytes = ITEM_BYTES + utf8Length(key);
   if (read === undefined) return { message: { key }, bytes: keyBytes };
-  const converts = asJson && read.encoding === 'msgpack';
-  const value = converts ? jsonOf(key, read.value!) : read.value!;
+  const converts = budget !== undefined && read.encoding === 'msgpack';
+  const value = converts ? jsonOf(key, read.value!, budget) : read.value!;
   if (value instanceof Error) return value;
   const { replicas, missing, coordinator } = read.receipt;
   const nameBytes = [...replicas, ...missing, coordinator].reduce((sum, id) => sum + NAME_BYTES + utf8Length(id), 0);
@@ -75,9 +78,9 @@ function itemOf(key: string, read: ValueReply | undefined, asJson: boolean): Siz
   };
 }
 
-function jsonOf(key: string, stored: Uint8Array): Uint8Array | Error {
+function jsonOf(key: string, stored: Uint8Array, budget: DecodeBudget): Uint8Array | Error {
   try {
-    return jsonFromStored(stored);
+    return jsonFromStored(stored, budget);
   } catch (cause) {
     const problem = withoutFinalPeriod(messageOf(cause));
     return invalidArgument(

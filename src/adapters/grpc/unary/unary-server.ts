@@ -1,23 +1,19 @@
 /** Serves the unary calls of proto/kv.proto, which offer the SDK's operations one request at a time. */
-import type {
-  MethodDefinition,
-  sendUnaryData,
-  ServerUnaryCall,
-  ServiceDefinition,
-  UntypedHandleCall,
-} from '@grpc/grpc-js';
+import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
 import type { Ballot } from '../../../core/register/ballot.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { defaultLevel, formOf, type Policy } from '../../../core/policy.js';
 import { requestProblem, type PageReply, type Reply, type Request, type ValueReply } from '../../../core/request.js';
+import { keyProblem } from '../../../core/limits.js';
+import type { KeyUse } from '../../../core/required-rights.js';
+import type { Identity } from '../../../ports/access.js';
 import type { Caller, Kv } from '../../../ports/kv.js';
 import { CLIENT_HEADER, callerOf } from '../client-identity.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { replyBytes } from '../../wire/frame-splitting.js';
-import { messageProblem } from './message-check.js';
 import { frameRefusal, statusOf, type CallStatus } from '../grpc-errors.js';
 import type { AuthGuard } from '../auth-guard.js';
-import { textFieldsOf } from '../grpc-services.js';
+import type { UnparsedRequest } from '../request-parsing.js';
 import type { FairScheduler } from '../fair-scheduler.js';
 import { REPLY_DROPPED, type UnreadReplies } from '../reply-queue.js';
 import {
@@ -45,6 +41,7 @@ import { callerError } from '../../../core/refusals.js';
 import {
   asReadError,
   commitRequest,
+  commitUses,
   executeCommit,
   resolveRequest,
   snapshotReplyMessage,
@@ -52,15 +49,10 @@ import {
   type UnaryTransaction,
 } from './unary-transaction.js';
 
-/** Replaces an unparsable request so that the handler can return the reason. */
-interface Malformed {
-  readonly malformed: string;
-}
-
 /** The combined fields of all unary request messages. Each handler reads only the fields of its own request. */
 type AnyMessage = UnaryGet & UnaryPut & UnaryIncrement & UnaryScan & UnaryResolve & UnaryTransaction;
 
-type UnaryCall = ServerUnaryCall<AnyMessage | Malformed, object>;
+type UnaryCall = ServerUnaryCall<UnparsedRequest<AnyMessage>, object>;
 
 /**
  * Sends a unary response. Its size, `bytes`, counts against the memory limit for undelivered replies until the call
@@ -69,6 +61,9 @@ type UnaryCall = ServerUnaryCall<AnyMessage | Malformed, object>;
 type Answer = (error: CallStatus | null, message?: object, bytes?: number) => void;
 
 type Executor<R> = (what: R, caller: Caller, answer: Answer) => void;
+
+/** Lists the keys of a message that carries values. Their permissions are checked before any value is converted. */
+type UsesOf = (message: AnyMessage) => readonly (readonly [use: KeyUse, key: string])[];
 
 interface UnaryServerOptions {
   readonly kv: Kv;
@@ -97,7 +92,10 @@ export class UnaryServer {
   get handlers(): Record<string, UntypedHandleCall> {
     return {
       Get: this.#read(getRequest),
-      Put: this.#handler((message) => putRequest(message, this.#minter)),
+      Put: this.#handler(
+        (message) => putRequest(message, this.#minter),
+        ({ key }) => [['put', key]],
+      ),
       Delete: this.#handler((message) => deleteRequest(message, this.#minter)),
       Increment: this.#handler((message) => incrementRequest(message, this.#minter)),
       Scan: this.#read(scanRequest),
@@ -112,13 +110,14 @@ export class UnaryServer {
     };
   }
 
-  #handler(toRequest: (message: AnyMessage) => Request): UntypedHandleCall {
+  #handler(toRequest: (message: AnyMessage) => Request, usesOf?: UsesOf): UntypedHandleCall {
     return this.#handle(
       (message, deadline) => ({
         request: withDeadline(toRequest(message), deadline),
         isNew: message.operationId === '',
       }),
       ({ request, isNew }, caller, answer) => this.#execute(request, caller, answer, { isNew }),
+      usesOf,
     );
   }
 
@@ -139,6 +138,7 @@ export class UnaryServer {
         const execute: Kv['execute'] = (request, done) => this.#kv.execute(request, done, caller);
         executeCommit({ execute, mint: (key) => this.#minter.mint(key) }, commit, answer);
       },
+      commitUses,
     );
   }
 
@@ -167,11 +167,17 @@ export class UnaryServer {
     return this.#handle(toLookup, (lookup, caller, answer) => this.#lookup(lookup, caller, answer));
   }
 
-  #handle<R>(toWork: (message: AnyMessage, deadline: Date | number) => R, execute: Executor<R>): UntypedHandleCall {
-    const handle = (call: UnaryCall, caller: Caller, answer: Answer): void => {
+  #handle<R>(
+    toWork: (message: AnyMessage, deadline: Date | number) => R,
+    execute: Executor<R>,
+    usesOf?: UsesOf,
+  ): UntypedHandleCall {
+    const handle = (call: UnaryCall, caller: Caller & { readonly who: Identity }, answer: Answer): void => {
       try {
-        if (isMalformed(call.request)) throw new CodecError(call.request.malformed);
-        execute(toWork(call.request, call.getDeadline()), caller, answer);
+        const message = call.request.parse();
+        const denied = usesOf && this.#denial(caller.who, usesOf(message));
+        if (denied === undefined) execute(toWork(message, call.getDeadline()), caller, answer);
+        else answer(denied);
       } catch (error) {
         answer(unaryRefusal(error));
       }
@@ -186,6 +192,16 @@ export class UnaryServer {
       });
     };
     return inTurn as UntypedHandleCall;
+  }
+
+  #denial(who: Identity, uses: ReturnType<UsesOf>): CallStatus | undefined {
+    for (const [use, key] of uses) {
+      const problem = keyProblem(key);
+      if (problem !== undefined) throw new CodecError(problem);
+      const denied = this.#guard.checkKey(who, use, key);
+      if (denied !== undefined) return denied;
+    }
+    return undefined;
   }
 
   #counted(call: UnaryCall, { connection }: Caller, answer: sendUnaryData<object>): Answer {
@@ -230,30 +246,6 @@ export class UnaryServer {
   }
 }
 
-/** Makes the Kv methods reject a malformed request with INVALID_ARGUMENT instead of INTERNAL. */
-export function withStrictParsing(service: ServiceDefinition): ServiceDefinition {
-  const strict: Record<string, Method> = {};
-  for (const [name, method] of Object.entries<Method>(service)) {
-    strict[name] = method.requestStream ? method : { ...method, requestDeserialize: strictly(name, method) };
-  }
-  return strict;
-}
-
-type Method = MethodDefinition<object, object>;
-
-function strictly(name: string, { requestDeserialize }: Method): (bytes: Buffer) => object | Malformed {
-  const texts = textFieldsOf(name);
-  return (bytes) => {
-    const problem = messageProblem(bytes, texts);
-    if (problem !== undefined) return { malformed: problem };
-    try {
-      return requestDeserialize(bytes);
-    } catch (error) {
-      return { malformed: `the message cannot be parsed: ${String(error)}` };
-    }
-  };
-}
-
 function answerAsJson(reply: ValueReply, stored: Uint8Array, answer: Answer): void {
   let message: { readonly value: Uint8Array };
   try {
@@ -281,10 +273,6 @@ function conversionRefusal(error: unknown): CallStatus {
 function unaryRefusal(error: unknown): CallStatus {
   if (!(error instanceof CodecError)) return frameRefusal(error);
   return statusOf({ kind: 'error', error: invalidArgument(`${error.message}. Nothing was done.`).toJSON() }, '');
-}
-
-function isMalformed(message: object): message is Malformed {
-  return 'malformed' in message;
 }
 
 function replyMessage(reply: Exclude<Reply, { kind: 'error' | 'page' }>, operationId: string): object {

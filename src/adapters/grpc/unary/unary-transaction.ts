@@ -1,11 +1,13 @@
 /** Converts the messages of the unary Commit, Snapshot and ResolveTransaction calls. */
 import { randomInt } from 'node:crypto';
+import { DecodeBudget } from '../../../core/decode-budget.js';
 import { WRITE_RESTARTS_MAX } from '../../../core/defaults.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { utf8Length } from '../../../core/limits.js';
 import { makeOperation } from '../../../core/register/operation.js';
 import { formatVersion, NO_VERSION } from '../../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, PageReply, Reply } from '../../../core/request.js';
+import { itemUse, type KeyUse } from '../../../core/required-rights.js';
 import { SLOT_COUNT, slotKey, slotNumber } from '../../../core/transaction/slot.js';
 import { formatTransactionHandle, parseTransactionHandle } from '../../../core/transaction/transaction-handle.js';
 import { transactionProblem } from '../../../core/transaction-limits.js';
@@ -45,9 +47,17 @@ export interface UnaryTransaction {
   readonly timeoutMs: number;
 }
 
+/** Counts the items, and returns what the commit does with each key. */
+export function commitUses({ items }: UnaryTransaction): [KeyUse, string][] {
+  checkCount('items', items);
+  return items.map((item) => [itemUse('commit', item.value !== undefined || item.delete === true), item.key]);
+}
+
+/** Converts the values. Check the result of {@link commitUses} first. */
 export function commitRequest(message: UnaryTransaction, minter: Minter): MutateRequest {
-  checkCount('items', message.items);
-  return requestOf(message, transactionOf('commit', message.items.map(itemOf)), minter);
+  const budget = new DecodeBudget(process);
+  const items = message.items.map((item) => itemOf(item, budget));
+  return requestOf(message, transactionOf('commit', items), minter);
 }
 
 export function snapshotRequest(message: UnaryTransaction, minter: Minter): MutateRequest {
@@ -95,12 +105,13 @@ export function snapshotReplyMessage(
   asJson: boolean,
 ): { message: object; bytes: number } {
   const { values, ...timing } = snapshotIn(page);
+  const budget = new DecodeBudget(process);
   let bytes = 0;
   const items = keys.map((key) => {
     const read = values.get(key);
     if (read === undefined) return { key };
     const converts = asJson && read.encoding === 'msgpack';
-    const value = converts ? jsonOf(key, read.value!) : read.value!;
+    const value = converts ? jsonOf(key, read.value!, budget) : read.value!;
     bytes += utf8Length(key) + value.length;
     if (bytes > JSON_BYTES_MAX)
       throw invalidArgument(`The snapshot exceeds ${JSON_BYTES_MAX} bytes as JSON. Read it without accept_encoding.`);
@@ -117,9 +128,9 @@ export function snapshotReplyMessage(
   return { message: { items, receipt: receiptMessage({ ...timing, version: NO_VERSION }) }, bytes };
 }
 
-function jsonOf(key: string, stored: Uint8Array): Uint8Array {
+function jsonOf(key: string, stored: Uint8Array, budget: DecodeBudget): Uint8Array {
   try {
-    return jsonFromStored(stored);
+    return jsonFromStored(stored, budget);
   } catch (cause) {
     throw invalidArgument(`The snapshot failed at ${JSON.stringify(key)}. ${messageOf(cause)}`, cause);
   }
@@ -150,12 +161,12 @@ function checkCount(field: string, { length }: readonly unknown[]): void {
     throw new CodecError(`the request must have 1 to ${TRANSACTION_KEYS_MAX} ${field}, not ${length}`);
 }
 
-function itemOf(item: UnaryItem): TransactionItem {
+function itemOf(item: UnaryItem, budget: DecodeBudget): TransactionItem {
   const { key, value, encoding, ttlMs } = item;
   try {
     const expect = expectationOf(item);
     if (value !== undefined && item.delete === true) throw new CodecError('value and delete contradict each other');
-    if (value !== undefined) return { key, expect, write: storedValueOf({ value, encoding }, ttlMs) };
+    if (value !== undefined) return { key, expect, write: storedValueOf({ value, encoding }, ttlMs, budget) };
     if (ttlMs !== 0) throw new CodecError('ttl_ms needs a value');
     if (item.delete === true) return { key, expect, write: { value: null, encoding: 'bytes', ttlMs } };
     if (expect === null) throw new CodecError('set a condition, a value or delete');

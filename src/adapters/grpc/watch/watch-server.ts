@@ -6,6 +6,7 @@ import { rangeProblem } from '../../../core/scan/key-range.js';
 import type { ChangedRange, ChangePage, ChangeSource, Following } from '../../../ports/changes.js';
 import { refusal, type CallStatus } from '../grpc-errors.js';
 import { NO_LONGER_USER, type AuthGuard } from '../auth-guard.js';
+import { parseRequest } from '../request-parsing.js';
 import { isLogOf } from '../../../core/watch/gap-detection.js';
 import { WIRE_VERSION_HEADER } from '../frame-stream.js';
 
@@ -15,7 +16,7 @@ interface KeyWatchMessage extends ChangedRange {
   readonly position: number;
 }
 
-type WatchCall = ServerWritableStream<KeyWatchMessage | { readonly malformed: string }, ChangePage>;
+type WatchCall = ServerWritableStream<KeyWatchMessage, ChangePage>;
 
 const TOO_MANY_WATCHERS = `This node has reached its limit of ${KEY_WATCHERS_MAX} watchers. Use another node, or retry later`;
 const USERS_NOT_LOADED = 'This node has not loaded the list of users yet. Retry shortly';
@@ -26,12 +27,12 @@ export function watchHandler(changes: ChangeSource, guard: AuthGuard, self: () =
   let watchers = 0;
   const handle = (call: WatchCall): void => {
     const who = guard.identify(call);
-    const why = 'details' in who ? who : (problemOf(call.request, watchers) ?? resumeProblem(call, self));
+    const why =
+      'details' in who ? who : (parseRequest(call) ?? problemOf(call.request, watchers) ?? resumeProblem(call, self));
     if (why !== undefined || 'details' in who) return void call.emit('error', why);
     const { grants } = who;
     if (grants === undefined) return void call.emit('error', refusal('UNAVAILABLE', USERS_NOT_LOADED));
-    if (isForbidden(call.request as KeyWatchMessage, grants))
-      return void call.emit('error', refusal('PERMISSION_DENIED', FORBIDDEN));
+    if (isForbidden(call.request, grants)) return void call.emit('error', refusal('PERMISSION_DENIED', FORBIDDEN));
     const following = follow(call, changes, grants);
     const end = (status: CallStatus): void => {
       following.stop();
@@ -52,8 +53,7 @@ export function watchHandler(changes: ChangeSource, guard: AuthGuard, self: () =
   return handle as UntypedHandleCall;
 }
 
-function problemOf(request: WatchCall['request'], watchers: number): CallStatus | undefined {
-  if ('malformed' in request) return refusal('INVALID_ARGUMENT', request.malformed);
+function problemOf(request: KeyWatchMessage, watchers: number): CallStatus | undefined {
   const problem = rangeProblem({ ...request, reverse: false });
   if (problem !== undefined) return refusal('INVALID_ARGUMENT', problem);
   return watchers >= KEY_WATCHERS_MAX ? refusal('OVERLOADED', TOO_MANY_WATCHERS) : undefined;
@@ -64,8 +64,7 @@ function problemOf(request: WatchCall['request'], watchers: number): CallStatus 
  * learns from the first message which node is behind an address. The SDK of 0.1.0 retries after NOT_FOUND, but would
  * end its watch after INVALID_ARGUMENT or FAILED_PRECONDITION.
  */
-function resumeProblem({ request, metadata }: WatchCall, self: () => string): CallStatus | undefined {
-  const since = request as KeyWatchMessage;
+function resumeProblem({ request: since, metadata }: WatchCall, self: () => string): CallStatus | undefined {
   if (since.log === '' || metadata.get(WIRE_VERSION_HEADER).length > 0 || isLogOf(since, self())) return undefined;
   return refusal(
     'NOT_FOUND',
@@ -80,7 +79,7 @@ function isForbidden({ from, to }: ChangedRange, grants: Grants): boolean {
 }
 
 function follow(call: WatchCall, changes: ChangeSource, grants: Grants): Following {
-  const { from, to, log, position } = call.request as KeyWatchMessage;
+  const { from, to, log, position } = call.request;
   const following = changes.follow({
     ranges: readableParts(grants, { from, to, reverse: false }),
     since: log === '' ? undefined : { log, position },

@@ -4,7 +4,7 @@ import { credentials, makeGenericClientConstructor, status, type ServiceDefiniti
 import { loadSync } from '@grpc/proto-loader';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster } from '../../../../cluster/index.js';
-import { startWire } from '../../transport-harness.js';
+import { ending, RawClient, startWire } from '../../transport-harness.js';
 
 const PROTOS = join(dirname(createRequire(import.meta.url).resolve('@grpc/reflection')), '../proto/grpc/reflection');
 
@@ -59,6 +59,28 @@ for (const version of ['v1', 'v1alpha']) {
     });
   });
 }
+
+test('an oversized reflection request is refused, instead of being echoed', async (t) => {
+  await t.throwsAsync(ask(t, 'v1', { host: 'h'.repeat(20_000), listServices: '' }), {
+    code: status.RESOURCE_EXHAUSTED,
+  });
+});
+
+test('reflection answers every request of a caller that sends faster than it reads', async (t) => {
+  const { server } = await startWire();
+  const raw = new RawClient(server.address);
+  t.teardown(() => server.stop());
+  t.teardown(() => raw.close());
+  const call = raw.stream('/grpc.reflection.v1.ServerReflection/ServerReflectionInfo');
+  const fileContainingKv = Buffer.from('\x22\x0dfulcrum.v1.Kv', 'latin1');
+  for (let sent = 0; sent < 200; sent += 1) call.write(fileContainingKv);
+  call.end();
+  let replies = 0;
+  const read = new Promise((resolve) => call.on('data', () => (replies += 1)).on('end', resolve));
+  t.is((await ending(call)).code, status.OK);
+  await read;
+  t.is(replies, 200);
+});
 
 test('reflection works in a node process, with and without the V8 code cache', async (t) => {
   for (const _ of ['first start', 'cached start']) {

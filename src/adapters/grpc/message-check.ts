@@ -1,6 +1,6 @@
 /** Strict protobuf validation. The parser behind grpc-js silently accepts truncated fields and invalid UTF-8. */
 import { isUtf8 } from 'node:buffer';
-import type { TextFields } from '../grpc-services.js';
+import type { TextFields } from './grpc-services.js';
 
 const VARINT_BYTES_MAX = 10;
 const FIXED_64 = 1;
