@@ -15,7 +15,7 @@ import type { Client } from '../../src/index.js';
 import { buildRelease, CURRENT, Release, terminate } from './release.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import { checkOldReleaseWithZones } from './zones-and-old-release.js';
-import { checkEnabling, checkEnablingRefused } from './transactions-and-old-release.js';
+import { checkEnabling, checkEnablingRefused, checkSharedTransactions } from './transactions-and-old-release.js';
 
 const IDS = ['n1', 'n2', 'n3'];
 const READY_TIMEOUT_MS = 120_000;
@@ -78,14 +78,23 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   await using newClient = await CURRENT.connect(options);
   const load = new UpgradeLoad({ old: oldClient, new: newClient });
   const steps = [CURRENT, old].flatMap((release) => IDS.map((id) => ({ id, release })));
+  const hasTransactions = /^\s+transactions /m.test((await old.run('--help')).stdout);
+  const advance = async (step: number): Promise<void> => {
+    await load.advance(operations);
+    if (hasTransactions) await checkSharedTransactions([oldClient, newClient], step);
+  };
   try {
     await load.start();
-    await load.advance(operations);
+    await advance(0);
     for (const [index, { id, release }] of steps.entries()) {
       progress(`${index + 1}/${steps.length} ${release === old ? 'rolling back' : 'upgrading'} ${id}`);
       await cluster.restart([id], release);
       await waitForReconnect(oldClient);
-      await load.advance(operations);
+      await advance(index + 1);
+    }
+    if (hasTransactions) {
+      await load.finish();
+      return load.counts;
     }
     progress('upgrading again, and enabling transactions');
     for (const id of IDS) {
@@ -105,12 +114,16 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   }
 }
 
-const RELEASE_COMMITS: Readonly<Record<string, string>> = { '0.1.0': 'fd80d53', '0.2.0': 'c7384bfd' };
+const RELEASE_COMMITS: Readonly<Record<string, string>> = {
+  '0.1.0': 'fd80d53',
+  '0.2.0': 'c7384bfd',
+  '0.3.0': '815b046d',
+};
 
 const { from, operations, json } = new Command('npm run test:upgrade --')
   .description(
     'Upgrade three nodes of an earlier release one at a time, then roll them back, while the old and the new SDK ' +
-      'write, read, scan, watch and lock. Then upgrade again and enable transactions. Exits with 1 if any call fails or returns a wrong result.',
+      'write, read, scan, watch and lock. If that release lacks transactions, upgrade again and enable them. Exits with 1 if any call fails or returns a wrong result.',
   )
   .option('--from <release>', 'a version or commit to build from git history, or a built folder', '0.1.0')
   .option('--operations <number>', 'minimum operations of each kind after each restart', wholeNumber(1, 100), 3)

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../cluster/index.js';
 import { CURRENT, RECORDINGS } from './release.js';
-import { CURSOR_SECRET, VALUES, type Expected } from './stored-data.js';
+import { CURSOR_SECRET, LARGE_VALUE, PAIR, VALUES, type Expected } from './stored-data.js';
 
 const OPTIONS = { level: 'ALL', timeoutMs: 30_000, cursorSecret: CURSOR_SECRET } as const;
 
@@ -27,6 +27,13 @@ async function assertComplete(t: ExecutionContext, cluster: LocalCluster, expect
   await root.compareAndSet('data/null', 1, { expect: expected.versions['data/null']! });
   await using lease = await root.lock('lock', { waitMs: 30_000 });
   t.true(lease.token > expected.lockToken);
+
+  if (expected.commits === undefined) return;
+  t.is((await root.get('large')).value, LARGE_VALUE);
+  t.is((await root.increment('counter')).value, 6);
+  const [first, second] = await root.snapshot(PAIR);
+  t.true(first!.found);
+  t.is(first!.value, second!.value);
 }
 
 for (const release of readdirSync(RECORDINGS)) {
@@ -38,7 +45,9 @@ for (const release of readdirSync(RECORDINGS)) {
     await cp(join(recording, 'folders'), folder, { recursive: true });
     await using cluster = await startCluster({ folder });
     const client = await cluster.connect(OPTIONS);
-    await t.throwsAsync(client.snapshot(['a']), { message: /fulcrum transactions --enable/ });
+    if (expected.commits === undefined)
+      await t.throwsAsync(client.snapshot(['a']), { message: /fulcrum transactions --enable/ });
+    else t.is((await client.get(PAIR[0])).value, expected.commits);
     t.is((await client.get('last-write')).value, true);
     await assertComplete(t, cluster, expected);
     const { items } = await client.page({ prefix: 'data/', cursor: expected.cursor });

@@ -1,6 +1,10 @@
 /** Writes the data folders and the backup that stored-data.test.ts opens. */
+import { existsSync } from 'node:fs';
 import { readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from '../../src/index.js';
+import { until } from '../until.js';
 import type { Release } from './release.js';
 
 export const CURSOR_SECRET = 'fixture';
@@ -20,6 +24,10 @@ export const VALUES: Readonly<Record<string, unknown>> = {
   'data/written-at-one': true,
 };
 
+/** Long enough for a value file. */
+export const LARGE_VALUE = 'large '.repeat(200);
+export const PAIR = ['pair/a', 'pair/b'] as const;
+
 /** The results that the earlier release returned when its data was written, saved for the tests to compare against. */
 export interface Expected {
   readonly versions: Readonly<Record<string, string>>;
@@ -29,6 +37,8 @@ export interface Expected {
   readonly sessionToken: string;
   /** A scan cursor positioned after the first two keys. */
   readonly cursor: string;
+  /** The final value of both keys of {@link PAIR}. Absent if the release has no transactions, counters or value files. */
+  readonly commits?: number | undefined;
 }
 
 const FIFTY_YEARS_MS = 50 * 365 * 86_400_000;
@@ -50,6 +60,7 @@ async function writeCheckpointed(release: Release, folder: string): Promise<void
   for (const [key, value] of Object.entries({ ...VALUES, 'data/overwritten': 'first', 'data/deleted': 1 })) {
     await client.put(key, value, key === 'data/expiring' ? { ttlMs: FIFTY_YEARS_MS } : {});
   }
+  if (hasTransactions(client)) await client.increment('counter', 2);
 }
 
 /** Writes more data and a backup, then kills the nodes, which leaves the latest writes in the write-ahead log. */
@@ -67,10 +78,37 @@ async function writeAndCrash(release: Release, folder: string, backup: string): 
   const { expiresAtMs } = await client.get('data/expiring');
   const cursor = (await client.page({ prefix: 'data/', limit: 2 })).pagination.nextCursor!;
   const userToken = await (await cluster.admin()).addUser('reader', { read: ['data/'] });
-  await release.run('backup', backup, '--cluster', cluster.file, '--level', 'ALL');
+  if (hasTransactions(client)) await writeValueFiles(client, cluster.nodes);
+  const takeBackup = () => release.run('backup', backup, '--cluster', cluster.file, '--level', 'ALL');
+  let commits: number | undefined;
+  if (hasTransactions(client)) commits = await commitDuring(client, takeBackup);
+  else await takeBackup();
   await client.put('last-write', true);
   await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
-  return { versions, expiresAtMs, lockToken: lease.token, userToken, sessionToken: session.token, cursor };
+  return { versions, expiresAtMs, lockToken: lease.token, userToken, sessionToken: session.token, cursor, commits };
+}
+
+function hasTransactions(client: object): boolean {
+  return 'atomic' in client;
+}
+
+async function writeValueFiles(client: Client, nodes: readonly { readonly folder: string }[]): Promise<void> {
+  await client.put('large', LARGE_VALUE);
+  for (const { folder } of nodes) await until(() => existsSync(join(folder, 'store', '000001.val')));
+}
+
+/** Commits until the backup ends, which gives the backup format 2. Returns the number of commits. */
+async function commitDuring(client: Client, takeBackup: () => Promise<unknown>): Promise<number> {
+  let commits = 0;
+  const commit = async (): Promise<void> => {
+    commits += 1;
+    await client.atomic().put(PAIR[0], commits).put(PAIR[1], commits).commit();
+  };
+  await client.increment('counter', 3);
+  await commit();
+  const backup = takeBackup();
+  while ((await Promise.race([backup, sleep(20, 'running')])) === 'running') await commit();
+  return commits;
 }
 
 /** Removes machine-specific files and most of the preallocated zeros at the end of each log segment. */

@@ -1,4 +1,4 @@
-/** Checks how an upgraded cluster gets transactions, and that an SDK without them keeps working. */
+/** Checks transactions beside an earlier release: how they are enabled if it lacks them, or that both can run them. */
 import assert from 'node:assert/strict';
 import type { Client } from '../../src/index.js';
 import { CURRENT } from './release.js';
@@ -17,8 +17,31 @@ export async function checkEnablingRefused(file: string, client: Client, older: 
   await assert.rejects(enable(file), new RegExp(`${older} uses wire version`));
 }
 
+function writePair(client: Client, value: number, opId?: string) {
+  return KEYS.reduce((atomic, key) => atomic.put(key, value), client.atomic()).commit({ opId });
+}
+
+/** Checks that each SDK sees the other's commits and increments, and replays them. `step` must be new in each call. */
+export async function checkSharedTransactions(clients: readonly [Client, Client], step: number): Promise<void> {
+  for (const [index, writer] of clients.entries()) {
+    const [reader, count] = [clients[1 - index]!, 2 * step + index + 1];
+    const opId = `commit-${count}`;
+    await writePair(writer, count, opId);
+    const written = await reader.snapshot(KEYS);
+    assert.deepEqual(
+      written.map(({ value }) => value),
+      [count, count],
+    );
+    // The previous commit may have run on the other release. Its retry must write nothing.
+    if (count > 1) await writePair(writer, count - 1, `commit-${count - 1}`);
+    assert.equal((await reader.get(KEYS[0]!)).version, written[0]!.version);
+    for (const client of [writer, reader])
+      assert.equal((await client.increment('count', 1, { opId: `increment-${count}` })).value, count);
+  }
+}
+
 export async function checkEnabling(file: string, oldClient: Client, newClient: Client): Promise<void> {
-  const write = (value: number) => KEYS.reduce((atomic, key) => atomic.put(key, value), newClient.atomic()).commit();
+  const write = (value: number) => writePair(newClient, value);
   await assert.rejects(write(0), REMEDY);
   await enable(file);
   for (let round = 1; round <= ROUNDS; round += 1) {
