@@ -1,9 +1,8 @@
 /** Creates and renews the certificates in the `certs` folder next to a cluster file, for `fulcrum certs`. */
-import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { invalidArgument } from '../../core/errors.js';
-import { PRIVATE_FOLDER, writeFileAtomic } from '../disk/private-files.js';
+import { exists, PRIVATE_FOLDER, writeFileAtomic } from '../disk/private-files.js';
 import { newAuthority, newCertificate, renewed, upgradedAuthority, type Certificate } from '../system/certificates.js';
 
 const AUTHORITY = 'ca';
@@ -18,7 +17,7 @@ export class CertificateFolder {
   }
 
   has(name: string): boolean {
-    return existsSync(this.#file(name, 'pem'));
+    return exists(this.#file(name, 'pem'));
   }
 
   /** Returns the certificate authority (CA), creating it if necessary. */

@@ -5,13 +5,14 @@
  * time, which no longer matches in a copy (rule 2e).
  */
 import { createHash } from 'node:crypto';
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { mkdir, rename, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import { requireNodePlatform } from '../system/platform.js';
 import {
+  exists,
   makePrivate,
   PRIVATE_FILE,
   PRIVATE_FOLDER,
@@ -75,7 +76,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     await makePrivate(folder);
     const file = join(folder, IDENTITY_FILE);
     // A folder with data but no identity file may be an outdated copy, so it is not treated as new.
-    const isNew = ![IDENTITY_FILE, ...DATA_PARTS].some((part) => existsSync(join(folder, part)));
+    const isNew = ![IDENTITY_FILE, ...DATA_PARTS].some((part) => exists(join(folder, part)));
     if (isNew) {
       await writeIdentity(file, options);
       await syncFolder(folder);

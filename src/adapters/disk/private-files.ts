@@ -1,6 +1,6 @@
 /** File helpers that restrict data to the owning user: mode 0700 for folders and 0600 for files. */
 import { randomInt } from 'node:crypto';
-import type { BigIntStats } from 'node:fs';
+import { statSync, type BigIntStats } from 'node:fs';
 import { chmod, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -45,6 +45,21 @@ export function readIfExists(file: string): Promise<Buffer | undefined> {
   });
 }
 
+/** Returns undefined if the file does not exist. */
+export async function sizeIfExists(file: string): Promise<number | undefined> {
+  try {
+    return (await stat(file)).size;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+/** Unlike `existsSync`, throws if the file system cannot tell. Use it before creating or overwriting a file. */
+export function exists(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false }) !== undefined;
+}
+
 /**
  * Writes a private file atomically by syncing a temporary file and renaming it. `content` may be a function of the new
  * file's stats.
@@ -73,8 +88,12 @@ export async function writeFileAtomic(
 }
 
 /** Syncs a folder so that file creations and renames in it are durable. */
-export async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
+export function syncFolder(folder: string): Promise<void> {
+  return syncFile(folder);
+}
+
+export async function syncFile(path: string): Promise<void> {
+  const handle = await open(path, 'r');
   try {
     await handle.sync();
   } finally {

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -7,6 +6,7 @@ import { describeShape, isLocal } from '../../../cluster/planned-topology.js';
 import { CLUSTER_FILE, writeClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { CERTIFICATE_FILES } from '../../adapters/cluster-file/certificate-files.js';
 import { SECRET_FILE } from '../../adapters/cluster-file/cluster-secret.js';
+import { exists } from '../../adapters/disk/private-files.js';
 import { formatAddress, parseAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { parseTopology, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
 import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../../core/defaults.js';
@@ -46,9 +46,9 @@ export function setup(command: Command): void {
 /** Writes a cluster file with one node per host or host:port. Never overwrites an existing file. */
 async function init(hosts: readonly string[], options: InitOptions, output: Output): Promise<void> {
   const file = resolve(options.file);
-  const tls = existsSync(resolve(dirname(file), CERTIFICATE_FILES.ca)) ? CERTIFICATE_FILES : undefined;
+  const tls = exists(resolve(dirname(file), CERTIFICATE_FILES.ca)) ? CERTIFICATE_FILES : undefined;
   const topology = { ...topologyOf(hosts, options, schemaFor(file)), ...(tls === undefined ? {} : { tls }) };
-  if (existsSync(file)) {
+  if (exists(file)) {
     const message = `${options.file} already exists and was not changed. Choose another file with --file.`;
     throw invalidArgument(message);
   }

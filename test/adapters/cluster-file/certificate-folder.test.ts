@@ -1,7 +1,7 @@
 /** Checks issued and renewed certificates with OpenSSL's strict RFC 5280 verification. */
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { cp, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -27,6 +27,14 @@ async function conforms(t: ExecutionContext, folder: CertificateFolder, name: st
   t.regex(await openssl(folder, 'verify', '-x509_strict', '-purpose', purpose, '-CAfile', 'ca.pem', file), /OK/);
   t.notRegex(await openssl(folder, 'asn1parse', '-in', file), /PRINTABLESTRING.*[_@]/);
 }
+
+test('a CA whose certificate cannot be looked up is not replaced by a new one', async (t) => {
+  const folder = await newFolder(t);
+  await writeFile(join(folder.path, 'ca.key'), 'the only copy');
+  await symlink('ca.pem', join(folder.path, 'ca.pem'));
+  await t.throwsAsync(folder.authority('new'), { code: 'ELOOP' });
+  t.is(await readFile(join(folder.path, 'ca.key'), 'utf8'), 'the only copy');
+});
 
 test('new certificates pass strict verification, whatever characters their names hold', async (t) => {
   const folder = await newFolder(t);

@@ -13,8 +13,9 @@ import { toTar } from '../../../adapters/backup/tar.js';
 import { TransactionTracker } from '../../../adapters/backup/transaction-tracker.js';
 import { AdminClient } from '../../../adapters/grpc/admin/admin-client.js';
 import { systemClock } from '../../../adapters/system/system-clock.js';
+import { CodecError } from '../../../adapters/wire/codec-error.js';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
-import { FulcrumError, invalidArgument } from '../../../core/errors.js';
+import { FulcrumError, invalidArgument, messageOf } from '../../../core/errors.js';
 import { USERS_KEY } from '../../../core/permissions.js';
 import { MARK_LIFETIME_MS } from '../../../core/transaction/slot.js';
 import type { Client } from '../../../index.js';
@@ -48,10 +49,20 @@ interface Saved {
   readonly written: { readonly parts: number; readonly bytes: number };
 }
 
+/** Ignores a corrupt manifest, which the new backup overwrites. An unreadable one may belong to another cluster. */
+async function previousBackupIn(folder: string): Promise<Manifest | undefined> {
+  try {
+    return await manifestIn(folder);
+  } catch (error) {
+    if (error instanceof CodecError) return undefined;
+    const message = `The folder ${folder} cannot be read: ${messageOf(error)}. Nothing was changed. Check it, or choose another folder.`;
+    throw invalidArgument(message, error);
+  }
+}
+
 export async function takeBackup(client: Client, to: string, options: TakeOptions, output: Output): Promise<Saved> {
   const cluster = client.cluster.name;
-  // Ignore a corrupt manifest: the new backup overwrites it.
-  const before = to === '-' ? undefined : await manifestIn(to).catch(() => undefined);
+  const before = to === '-' ? undefined : await previousBackupIn(to);
   if (before !== undefined && before.cluster !== cluster) {
     const message = `${to} holds a backup of cluster ${before.cluster}, not of ${cluster}. Nothing was changed. Choose another folder.`;
     throw invalidArgument(message);
