@@ -6,8 +6,8 @@
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StoreBatch } from '../../ports/store.js';
-import type { LevelDatabase } from './level-database.js';
-import { BYTE_KEYS, diskBytesOf, estimateGarbage, keyAfter, splitIntoRanges, type ByteRange } from './level-garbage.js';
+import { BYTE_KEYS, type LevelDatabase } from './level-database.js';
+import { diskBytesOf, estimateGarbage, keyAfter, splitIntoRanges, type ByteRange } from './level-garbage.js';
 import type { MakeChanges } from './level-writer.js';
 import type { ValueCollector } from './value-collector.js';
 

@@ -1,11 +1,14 @@
 /** Opens a LevelDB database and defines its tuning, key prefixes and startup checks. */
-import { mkdir, readdir } from 'node:fs/promises';
+import { mkdir, readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Level } from 'level';
 import { KEY_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
-import { checkLogs } from './level-log-check.js';
+import { checkLogs, checkReplay, type ExpectedReplay } from './level-log-check.js';
+import { CURRENT, readManifest } from './level-manifest.js';
 import { checkTables } from './level-table-check.js';
-import { openFailure } from './store-failures.js';
+import { applyUndo, discardUndo, needsUndo, saveUndo, undoCreation } from './level-undo.js';
+import { innermostMessage, isLocked, openFailure } from './store-failures.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Expiry } from '../../ports/store.js';
 import { CodecError } from '../wire/codec-error.js';
@@ -50,35 +53,85 @@ export interface LevelTuning {
   readonly compression?: boolean | undefined;
 }
 
+/** Selects keys as bytes, for those that need not be valid UTF-8. */
+export const BYTE_KEYS = { keyEncoding: 'buffer' } as const;
+
 /** Keys are UTF-8 and sort bytewise. Values are bytes. */
 export type LevelDatabase = Level<string, Uint8Array> & {
   /** Reads a key synchronously. Declared here because the `level` package's types omit this Node-only method. */
   getSync(key: string): Uint8Array | undefined;
+  getSync(key: Buffer, options: typeof BYTE_KEYS): Uint8Array | undefined;
   /** Returns the size of a key range in the table files, without the memtable. */
   approximateSize(start: Buffer, end: Buffer, options: { keyEncoding: 'buffer' }): Promise<number>;
   compactRange(start: Buffer, end: Buffer, options: { keyEncoding: 'buffer' }): Promise<void>;
   getProperty(name: string): string;
 };
 
+/** A database that has been opened provisionally, and may only be read until {@link confirm} resolves. */
+export interface OpenedDatabase {
+  readonly database: LevelDatabase;
+  /** Makes the opening permanent. */
+  confirm(): Promise<void>;
+  /** Closes the database. Without {@link confirm}, this restores its files as they were before it was opened. */
+  close(): Promise<void>;
+}
+
 /** Throws {@link FulcrumError} if the folder is locked, read-only, damaged or in an unsupported format. */
-export async function openLevelDatabase(folder: string, tuning: LevelTuning): Promise<LevelDatabase> {
-  let database: LevelDatabase | undefined;
+export async function openLevelDatabase(folder: string, tuning: LevelTuning): Promise<OpenedDatabase> {
+  let opened: OpenedDatabase | undefined;
   try {
-    await checkIntegrity(folder, tuning);
-    database = levelAt(folder, tuning);
+    const expected = await prepareFolder(folder, tuning);
+    opened = provisional(folder, tuning, expected === undefined);
+    const { database } = opened;
     await database.open();
     reserveKeyBuffer(database);
-    await checkFormat(database, folder);
-    return database;
+    if (expected !== undefined) await checkReplay(folder, expected, (key) => database.getSync(key, BYTE_KEYS));
+    checkFormat(database, folder);
+    return opened;
   } catch (error) {
-    await database?.close();
+    // A process that has taken the lock in the meantime now owns the files.
+    if (!isLocked(error)) await opened?.close();
     throw error instanceof FulcrumError ? error : openFailure(folder, error);
   }
 }
 
-/** The constructor starts opening the database and creates missing files, so verify the folder first. */
-function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
-  return new Level<string, Uint8Array>(folder, {
+/** Verifies the files and preserves them. Returns undefined if the folder has no database yet. */
+async function prepareFolder(folder: string, { onVerified }: LevelTuning): Promise<ExpectedReplay | undefined> {
+  await mkdir(folder, { recursive: true });
+  const files = await readdir(folder);
+  if (!files.includes(CURRENT)) {
+    if (!files.some((file) => /^\d+\.(log|ldb|sst|val)$/.test(file))) return undefined;
+    throw new Error('corruption: the file CURRENT is missing');
+  }
+  // The files of a database that is in use keep changing, and would look damaged.
+  await refuseIfLocked(folder);
+  if (await needsUndo(folder)) {
+    // The links may belong to a process that has opened the database just now.
+    await refuseIfLocked(folder);
+    await applyUndo(folder);
+  }
+  const manifest = await readManifest(folder);
+  await checkTables(folder, manifest, onVerified);
+  const expected = await checkLogs(folder, manifest);
+  await discardUndo(folder);
+  await saveUndo(folder, manifest);
+  return expected;
+}
+
+/** With these options, LevelDB takes its lock and then fails, whether or not the database exists. */
+async function refuseIfLocked(folder: string): Promise<void> {
+  await new Level(folder, { createIfMissing: false, errorIfExists: true }).open().catch((error: unknown) => {
+    if (!/^Invalid argument/.test(innermostMessage(error))) throw error;
+  });
+  // Each attempt renames LevelDB's diagnostic log to LOG.old. The next one must not replace that with this empty one.
+  await rm(join(folder, 'LOG'), { force: true });
+}
+
+function provisional(folder: string, tuning: LevelTuning, isNew: boolean): OpenedDatabase {
+  // The constructor starts opening the database.
+  const database = new Level<string, Uint8Array>(folder, {
+    // LevelDB takes any failure to access CURRENT for a missing database. Creating one deletes the existing tables.
+    createIfMissing: isNew,
     keyEncoding: 'utf8',
     valueEncoding: 'view',
     compression: tuning.compression ?? true,
@@ -87,6 +140,21 @@ function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
     maxFileSize: 16 * MEBIBYTE,
     maxOpenFiles: 1000,
   }) as LevelDatabase;
+  let isConfirmed = false;
+  return {
+    database,
+    confirm: async () => {
+      isConfirmed = true;
+      await discardUndo(folder);
+      if ([undefined, FORMAT_BEFORE].includes(formatOf(database)))
+        await database.put(FORMAT_KEY, Buffer.from(FORMAT), { sync: true });
+    },
+    close: async () => {
+      await database.close();
+      // The caller reports why the start failed. The next start repeats an undo that fails.
+      if (!isConfirmed) await (isNew ? undoCreation(folder) : applyUndo(folder)).catch(() => undefined);
+    },
+  };
 }
 
 /**
@@ -98,30 +166,18 @@ function reserveKeyBuffer(database: LevelDatabase): void {
   database.getSync(METADATA_PREFIX.repeat(64 * KEY_BYTES_MAX));
 }
 
-/**
- * Detects damage that LevelDB would silently turn into data loss: a missing CURRENT file, or a corrupt log or table.
- */
-async function checkIntegrity(folder: string, { onVerified }: LevelTuning): Promise<void> {
-  await mkdir(folder, { recursive: true });
-  const files = await readdir(folder);
-  if (!files.includes('CURRENT') && files.some((file) => /^\d+\.(log|ldb|sst|val)$/.test(file)))
-    throw new Error('corruption: the file CURRENT is missing');
-  await checkLogs(folder);
-  await checkTables(folder, onVerified);
-}
-
 export function formatEntry(hasValueFiles: boolean): { readonly key: string; readonly value: Uint8Array } {
   return { key: FORMAT_KEY, value: Buffer.from(hasValueFiles ? FORMAT_WITH_VALUE_FILES : FORMAT) };
 }
 
-async function checkFormat(database: LevelDatabase, folder: string): Promise<void> {
+function formatOf(database: LevelDatabase): string | undefined {
   const found = database.getSync(FORMAT_KEY);
-  const format = found === undefined ? undefined : new TextDecoder().decode(found);
-  if (format === FORMAT || format === FORMAT_WITH_VALUE_FILES) return;
-  if (format === undefined || format === FORMAT_BEFORE) {
-    await database.put(FORMAT_KEY, new TextEncoder().encode(FORMAT), { sync: true });
-    return;
-  }
+  return found && new TextDecoder().decode(found);
+}
+
+function checkFormat(database: LevelDatabase, folder: string): void {
+  const format = formatOf(database);
+  if (format === undefined || [FORMAT_BEFORE, FORMAT, FORMAT_WITH_VALUE_FILES].includes(format)) return;
   throw permanentRefusal(
     'UNAVAILABLE',
     `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${FORMAT} and ${FORMAT_WITH_VALUE_FILES}. ` +

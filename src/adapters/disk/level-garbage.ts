@@ -3,10 +3,7 @@
  * range's size on disk with the size of its live entries, so it needs no bookkeeping and also works after a restart.
  */
 import snappy from 'snappyjs';
-import type { LevelDatabase } from './level-database.js';
-
-/** Bounds are bytes, because they need not be valid UTF-8. */
-export const BYTE_KEYS = { keyEncoding: 'buffer' } as const;
+import { BYTE_KEYS, type LevelDatabase } from './level-database.js';
 
 export interface ByteRange {
   readonly from: Buffer;

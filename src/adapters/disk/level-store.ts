@@ -30,8 +30,10 @@ import {
   WRITE_BUFFER_BYTES,
   type LevelDatabase,
   type LevelTuning,
+  type OpenedDatabase,
 } from './level-database.js';
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
+import { readEntries, type Bounds } from './level-iterator.js';
 import { LevelReader } from './level-reader.js';
 import { LevelWriter, type LevelChange, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
@@ -57,16 +59,29 @@ export interface LevelStoreOptions extends LevelTuning {
   readonly mayConvert?: (store: Store) => Promise<boolean>;
 }
 
+/** A store that may only be read until {@link confirm} resolves. Closing it before then leaves its files unchanged. */
+export interface ProvisionalStore extends Store {
+  /** Declares the store complete, which lets it delete and compact files. */
+  confirm(): Promise<void>;
+}
+
 /** Throws {@link FulcrumError} if the folder is locked, read-only, damaged or in an unsupported format. */
-export async function openLevelStore(options: LevelStoreOptions): Promise<Store> {
+export async function openProvisionalStore(options: LevelStoreOptions): Promise<ProvisionalStore> {
   const store = new LevelStore(await openLevelDatabase(options.folder, options), options);
-  try {
-    await store.open(options);
-    return store;
-  } catch (error) {
-    await store.close();
-    throw openFailure(options.folder, error);
-  }
+  await store.open().catch((error: unknown) => closeAndThrow(store, options.folder, error));
+  return store;
+}
+
+/** Opens a store that has no write-ahead log to be checked against. Throws like {@link openProvisionalStore}. */
+export async function openLevelStore(options: LevelStoreOptions): Promise<Store> {
+  const store = await openProvisionalStore(options);
+  await store.confirm().catch((error: unknown) => closeAndThrow(store, options.folder, error));
+  return store;
+}
+
+async function closeAndThrow(store: Store, folder: string, error: unknown): Promise<never> {
+  await store.close();
+  throw openFailure(folder, error);
 }
 
 /**
@@ -80,12 +95,9 @@ const SCAN_BYTES_MAX = 4 * 1024 * 1024;
 
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
-type Bounds = { readonly lt: string; readonly reverse?: boolean } & (
-  | { readonly gt: string }
-  | { readonly gte: string }
-);
-
-class LevelStore implements Store {
+class LevelStore implements ProvisionalStore {
+  readonly #opened: OpenedDatabase;
+  readonly #options: LevelStoreOptions;
   readonly #database: LevelDatabase;
   readonly #folder: string;
   readonly #reader: LevelReader;
@@ -101,7 +113,10 @@ class LevelStore implements Store {
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(database: LevelDatabase, { folder, valueFiles }: LevelStoreOptions) {
+  constructor(opened: OpenedDatabase, options: LevelStoreOptions) {
+    const [{ database }, { folder, valueFiles }] = [opened, options];
+    this.#opened = opened;
+    this.#options = options;
     this.#database = database;
     this.#folder = folder;
     this.#reader = new LevelReader(database);
@@ -111,10 +126,15 @@ class LevelStore implements Store {
     this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
   }
 
-  async open(options: LevelStoreOptions): Promise<void> {
-    const { folder, compaction, valueFiles, onVerified, writeBufferBytes = WRITE_BUFFER_BYTES } = options;
+  open(): Promise<void> {
+    return this.#values.open(this.#database, this.#options.onVerified);
+  }
+
+  async confirm(): Promise<void> {
+    const { folder, compaction, valueFiles, onVerified, writeBufferBytes = WRITE_BUFFER_BYTES } = this.#options;
     const [database, values] = [this.#database, this.#values];
-    await values.open(database, onVerified);
+    await this.#opened.confirm();
+    await values.deleteUnlisted();
     const write = (make: MakeChanges): Promise<void> =>
       new Promise((resolve, reject) => this.#change(make, (error) => (error === null ? resolve() : reject(error))));
     const collector = new ValueCollector({
@@ -123,7 +143,7 @@ class LevelStore implements Store {
       write,
       readsEnded: () => Promise.allSettled(this.#reads),
     });
-    if (valueFiles === 'remove' && (await options.mayConvert?.(this)) !== false)
+    if (valueFiles === 'remove' && (await this.#options.mayConvert?.(this)) !== false)
       await collector.removeFiles(onVerified);
     this.#compactor =
       compaction && new LevelCompactor({ ...compaction, database, folder, writeBufferBytes, write, collector });
@@ -174,8 +194,8 @@ class LevelStore implements Store {
   /** Waits for queued writes and rejects later calls. */
   close(): Promise<void> {
     this.#closing ??= Promise.all([this.#written, this.#compactor?.stop()]).then(async () => {
-      await this.#database.close();
       await Promise.allSettled(this.#reads);
+      await this.#opened.close();
       await this.#values.close();
     });
     return this.#closing;
@@ -213,8 +233,8 @@ class LevelStore implements Store {
   async #listExpiries(after: Expiry | null, until: Micros, limit: number): Promise<Expiry[]> {
     if (this.#closing !== undefined) throw closedFailure();
     const gt = after === null ? EXPIRY_PREFIX : expiryKey(after);
-    const keys = await this.#database.keys({ gt, lt: expiriesFrom(until + 1), limit }).all();
-    return keys.map(parseExpiryKey);
+    const { entries } = await readEntries(this.#database, { gt, lt: expiriesFrom(until + 1) }, limit);
+    return entries.map(([key]) => parseExpiryKey(key));
   }
 
   async #readAll(keys: readonly string[]): Promise<(ReplicaRecord | undefined)[]> {
@@ -235,26 +255,18 @@ class LevelStore implements Store {
   /** Reads `limit` records, or fewer once they exceed `bytesMax`. */
   async #readPage(bounds: Bounds, limit: number, bytesMax: number, decode: typeof decodeRecord): Promise<RecordPage> {
     if (this.#closing !== undefined) throw closedFailure();
-    const iterator = this.#database.iterator({ ...bounds, highWaterMarkBytes: bytesMax });
+    // Read one record beyond the limit, to find out whether the range continues.
+    const { entries, isCut } = await readEntries(this.#database, bounds, limit + 1, bytesMax);
     const keys: string[] = [];
     const stored: Uint8Array[] = [];
-    let more = false;
-    try {
-      for (let bytesRead = 0; !more;) {
-        // Read one record beyond the limit, to find out whether the range continues.
-        const found = await iterator.nextv(bytesRead > bytesMax ? 1 : limit - keys.length + 1);
-        if (found.length === 0) break;
-        for (const [prefixed, bytes] of found) {
-          more = keys.length === limit || bytesRead > bytesMax;
-          if (more) break;
-          keys.push(prefixed.slice(RECORD_PREFIX.length));
-          stored.push(bytes);
-          bytesRead += pointerIn(bytes)?.recordBytes ?? bytes.length;
-        }
-      }
-    } finally {
-      await iterator.close();
+    let bytesRead = 0;
+    for (const [prefixed, bytes] of entries) {
+      if (keys.length === limit || bytesRead > bytesMax) break;
+      keys.push(prefixed.slice(RECORD_PREFIX.length));
+      stored.push(bytes);
+      bytesRead += pointerIn(bytes)?.recordBytes ?? bytes.length;
     }
+    const more = isCut || keys.length < entries.length;
     await this.#valueReader.resolve(keys, stored);
     return { entries: keys.map((key, at): StoreEntry => ({ key, record: decodeAt(key, stored[at]!, decode) })), more };
   }
@@ -263,8 +275,9 @@ class LevelStore implements Store {
     if (this.#closing !== undefined) throw closedFailure();
     const first = metadataKey(space, '');
     const from = after === '' ? { gte: metadataKey(space, prefix) } : { gt: metadataKey(space, after) };
-    const found = await this.#database.iterator({ ...from, lt: endOfPrefix(metadataKey(space, prefix)), limit }).all();
-    return found.map(([name, bytes]): MetadataEntry => ({ name: name.slice(first.length), bytes }));
+    const bounds = { ...from, lt: endOfPrefix(metadataKey(space, prefix)) };
+    const { entries } = await readEntries(this.#database, bounds, limit);
+    return entries.map(([name, bytes]): MetadataEntry => ({ name: name.slice(first.length), bytes }));
   }
 
   #answer<T>(found: Promise<T>, done: Done<T>, nothing: T): void {

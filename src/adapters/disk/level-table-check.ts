@@ -1,21 +1,15 @@
 /**
  * Verifies the block checksums of LevelDB's tables before the database opens, which the Node binding never does. Record
  * checksums are not enough: a flipped bit in a key or index hides the record, so the node would vote with an older one
- * or none (docs/protocol.md rule 2). LevelDB's table/format.cc and db/version_edit.cc define the formats, which use
- * protobuf-style varints.
+ * or none (docs/protocol.md rule 2). LevelDB's table/format.cc defines the format, which uses protobuf-style
+ * varints.
  */
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import snappy from 'snappyjs';
-import { checksumAt, checksumOf, recordsOf } from './level-log-check.js';
-import { readIfExists } from './private-files.js';
+import { checksumAt, checksumOf } from './level-log-format.js';
+import { fileName, type LevelManifest } from './level-manifest.js';
 import { readAhead } from './read-ahead.js';
-
-/** Tags in a LevelDB manifest record. Every other tag is followed by a single varint. */
-const COMPARATOR = 1;
-const COMPACTED_UP_TO = 5;
-const TABLE_DELETED = 6;
-const TABLE_ADDED = 7;
 
 /** A table's footer holds the handles of its two index blocks and a magic number. */
 const FOOTER_BYTES = 48;
@@ -24,51 +18,21 @@ const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 const TRAILER_BYTES = 5;
 const SNAPPY = 1;
 
-/** Reads every live table in `folder` and throws if one is corrupt. */
-export async function checkTables(folder: string, onProgress?: (done: number, total: number) => void): Promise<void> {
-  const files = Array.from(await tablesOf(folder), (number) => `${String(number).padStart(6, '0')}.ldb`);
+/** Reads every live table in `folder` and throws if one is corrupt or missing. */
+export async function checkTables(
+  folder: string,
+  { tables }: LevelManifest,
+  onProgress?: (done: number, total: number) => void,
+): Promise<void> {
+  const files = Array.from(tables, (number) => fileName(number, 'ldb'));
   let done = 0;
   onProgress?.(done, files.length);
   for await (const table of readAhead(files.map((file) => join(folder, file)))) {
-    // Skip a missing table file: another process may have just compacted it away, and LevelDB reports real losses
-    // itself.
-    if (table !== undefined && !isIntact(table))
-      throw new Error(`corruption: ${files[done]} does not match its checksums`);
+    if (table === undefined) throw new Error(`corruption: ${files[done]} is missing`);
+    if (!isIntact(table)) throw new Error(`corruption: ${files[done]} does not match its checksums`);
     done += 1;
     onProgress?.(done, files.length);
   }
-}
-
-/** Returns the table numbers in the manifest. Other table files may be partial leftovers of a crash. */
-async function tablesOf(folder: string): Promise<ReadonlySet<number>> {
-  const named = async (): Promise<string | undefined> => (await readIfExists(join(folder, 'CURRENT')))?.toString();
-  const root = await named();
-  if (root === undefined) return new Set();
-  const manifest = /^MANIFEST-\d+\n$/.test(root) ? await readIfExists(join(folder, root.trimEnd())) : undefined;
-  if (manifest !== undefined) return tablesIn(manifest);
-  // If LevelDB's CURRENT file has just changed, another process is opening the database, so skip the check.
-  if ((await named()) !== root) return new Set();
-  throw new Error('corruption: the file CURRENT does not point to an existing manifest');
-}
-
-function tablesIn(manifest: Uint8Array): ReadonlySet<number> {
-  const tables = new Set<number>();
-  for (const record of recordsOf(manifest))
-    for (const edit = protobuf.Reader.create(record); edit.pos < edit.len;) {
-      const tag = edit.uint32();
-      if (tag === COMPARATOR) edit.bytes();
-      else edit.skip();
-      // For the following three manifest tags, the varint skipped above is the LevelDB compaction level.
-      if (tag === COMPACTED_UP_TO) edit.bytes();
-      else if (tag === TABLE_DELETED) tables.delete(edit.uint32());
-      else if (tag === TABLE_ADDED) {
-        tables.add(edit.uint32());
-        // Skip the table's size, smallest key and largest key.
-        edit.skip().bytes();
-        edit.bytes();
-      }
-    }
-  return tables;
 }
 
 function isIntact(table: Buffer): boolean {

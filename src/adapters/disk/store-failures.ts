@@ -9,6 +9,18 @@ export const DAMAGED_FOLDER_ADVICE =
 /** Reports corrupt stored data. The store was not modified. */
 export class DamagedStore extends FulcrumError {}
 
+/** Reports a write-ahead log that lacks acknowledged writes, of which no other node has a copy. */
+export class TruncatedLog extends FulcrumError {
+  /** @param marker - The file with which an operator accepts the loss. */
+  constructor(folder: string, marker: string) {
+    const message =
+      `The write-ahead log in ${folder} was truncated, so it lacks acknowledged writes, and no other node has a copy. ` +
+      'Nothing was changed. Put back the complete log files, or restore a backup. To start without those writes, ' +
+      `create the empty file ${marker} and start the node again.`;
+    super({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
+  }
+}
+
 /** Creates the error for damage that an earlier process recorded. */
 export function damagedBefore(message: string): DamagedStore {
   return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
@@ -16,7 +28,7 @@ export function damagedBefore(message: string): DamagedStore {
 
 /** Creates the error for a store or folder that failed to open. The data is unchanged. */
 export function openFailure(folder: string, cause: unknown): FulcrumError {
-  if (cause instanceof DamagedStore) return cause;
+  if (cause instanceof DamagedStore || cause instanceof TruncatedLog) return cause;
   if (isDamage(cause)) {
     const what = `The store in ${folder} is damaged: ${innermostMessage(cause)}. It was not opened, and nothing in it was changed`;
     const message = `${what}. ${DAMAGED_FOLDER_ADVICE}.`;
@@ -57,7 +69,7 @@ export function damagedRecord(key: string, cause: unknown): CodecError {
 function openMessage(folder: string, cause: unknown): string {
   const codes = codesOf(cause);
   const reason = innermostMessage(cause);
-  if (codes.includes('LEVEL_LOCKED')) {
+  if (isLocked(cause)) {
     return (
       `The store in ${folder} is in use by another process, probably a node that is still running. Nothing was changed. ` +
       'Stop that process or give this node another folder.'
@@ -72,8 +84,13 @@ function openMessage(folder: string, cause: unknown): string {
   return `The store in ${folder} cannot be opened: ${reason}. Its data is unchanged. Check the folder and the disk.`;
 }
 
+export function isLocked(cause: unknown): boolean {
+  return codesOf(cause).includes('LEVEL_LOCKED');
+}
+
+/** The tables are verified before LevelDB opens, so LevelDB finds one missing only if it failed to list the folder. */
 function isDamage(cause: unknown): boolean {
-  return codesOf(cause).includes('LEVEL_CORRUPTION') || /corruption|missing files/i.test(innermostMessage(cause));
+  return /^corruption: (?!\d+ missing files)/i.test(innermostMessage(cause));
 }
 
 function isReadOnly(codes: readonly string[], reason: string): boolean {
@@ -94,7 +111,7 @@ function codesOf(error: unknown): string[] {
 }
 
 /** Returns the root cause's message, which abstract-level hides behind "Database failed to open". */
-function innermostMessage(error: unknown): string {
+export function innermostMessage(error: unknown): string {
   return chain(error).at(-1)?.message ?? String(error);
 }
 

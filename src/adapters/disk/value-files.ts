@@ -58,7 +58,7 @@ export class ValueFiles {
     return join(this.folder, nameOf(id));
   }
 
-  /** Verifies and opens the files that the database lists, and deletes the others. Throws if one is damaged. */
+  /** Verifies and opens the files that the database lists. Throws if one is damaged. */
   async open(database: LevelDatabase, onProgress?: (done: number, total: number) => void): Promise<void> {
     const stored = await database.values({ gt: VALUE_FILE_PREFIX, lt: endOfPrefix(VALUE_FILE_PREFIX) }).all();
     const listed = stored.map((bytes) => JSON.parse(Buffer.from(bytes).toString()) as ValueFile);
@@ -70,6 +70,10 @@ export class ValueFiles {
       if (file.id >= this.#active.id) this.#active = emptyFile(file.id + 1);
       onProgress?.(this.#files.size, listed.length);
     }
+  }
+
+  /** Deletes the remainders of interrupted writes and collections. The list must be known to be complete. */
+  async deleteUnlisted(): Promise<void> {
     for (const name of await readdir(this.folder))
       if (/^\d+\.val$/.test(name) && !this.#files.has(Number.parseInt(name, 10))) await rm(join(this.folder, name));
   }

@@ -196,7 +196,9 @@ export class NodeAssembly {
       writeBufferBytes: defaultWriteBufferBytes(),
       onVerified: (done: number, total: number) => this.#startup.verified(done, total),
     };
-    const options = { ...system, tuning, folder, log, frames: replayOf(replicationCodec), took: this.#changes.took };
+    const isOnlyCopy = Math.min(topology.replicas, topology.nodes.length) === 1;
+    const wal = { frames: replayOf(replicationCodec), took: this.#changes.took };
+    const options = { ...system, ...wal, tuning, folder, log, isOnlyCopy };
     const damage = topology.nodes.length === 1 ? undefined : await readDamageMarker(folder);
     const opening = damage === undefined ? openNodeStore(options) : Promise.reject(damagedBefore(damage));
     const real = await opened(opening.catch((error: unknown) => this.#replaceCorruptStore(options, error)));

@@ -1,11 +1,13 @@
 /** Opens a node's storage: a write-ahead log (WAL) in front of LevelDB. */
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CompactionOptions } from '../../adapters/disk/level-compactor.js';
 import type { LevelTuning } from '../../adapters/disk/level-database.js';
-import { openLevelStore, type LevelStoreOptions } from '../../adapters/disk/level-store.js';
+import { openProvisionalStore, type LevelStoreOptions } from '../../adapters/disk/level-store.js';
+import { exists } from '../../adapters/disk/private-files.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
-import { openFailure } from '../../adapters/disk/store-failures.js';
+import { openFailure, TruncatedLog } from '../../adapters/disk/store-failures.js';
 import {
   METADATA_ENTRIES_MAX,
   decodeMetadata,
@@ -13,6 +15,8 @@ import {
 } from '../../node/replica/persistent-metadata.js';
 import type { Policy } from '../../core/policy.js';
 import type { Store } from '../../ports/store.js';
+import type { WalDisk } from '../../ports/wal-disk.js';
+import type { WalEnd } from '../../node/log/write-ahead-log.js';
 import type { WalStore } from '../../node/log/wal-store.js';
 import { openWalStore, type WalStoreOptions } from '../../node/log/wal-recovery.js';
 
@@ -26,31 +30,51 @@ export interface NodeStoreOptions extends Pick<
   readonly compaction?: CompactionOptions | undefined;
   readonly tuning?: LevelTuning | undefined;
   readonly valueFiles?: LevelStoreOptions['valueFiles'];
+  /** Whether no other node has this node's keys. A truncated WAL then needs an operator's decision. */
+  readonly isOnlyCopy?: boolean | undefined;
 }
+
+const ACCEPT_LOSS_FILE = 'accept-loss';
+
+const WAL_WARNINGS = {
+  torn: 'The write-ahead log has an incomplete end. That is normal after a power cut; otherwise its last writes may be lost',
+  truncated: 'The write-ahead log was truncated; this node has lost acknowledged writes',
+} as const;
 
 /**
  * Opens a node's store. Throws {@link FulcrumError} if the folder is locked, not writable, corrupt or in a newer
- * format.
+ * format, and then leaves its files as they were.
  */
 export async function openNodeStore({
   folder,
   compaction,
   tuning,
   valueFiles,
+  isOnlyCopy = false,
   ...options
 }: NodeStoreOptions): Promise<WalStore> {
-  const store = await openLevelStore({ ...tuning, folder: join(folder, 'store'), compaction, valueFiles, mayConvert });
-  const logFolder = join(folder, 'log');
+  const [storeFolder, logFolder, marker] = [join(folder, 'store'), join(folder, 'log'), join(folder, ACCEPT_LOSS_FILE)];
+  const store = await openProvisionalStore({ ...tuning, folder: storeFolder, compaction, valueFiles, mayConvert });
+  const confirmStore = async (end: WalEnd): Promise<void> => {
+    if (end === 'truncated' && isOnlyCopy && !exists(marker)) throw new TruncatedLog(logFolder, marker);
+    if (end !== 'intact') options.log.warn({ folder: logFolder }, WAL_WARNINGS[end]);
+    await store.confirm();
+    // The marker must not accept a later loss too.
+    if (isOnlyCopy) await rm(marker, { force: true });
+  };
+  const confirm: WalStoreOptions['confirm'] = (end, done) => void confirmStore(end).then(() => done(null), done);
+  let files: WalDisk | undefined;
   try {
-    const disk = await openLogFiles(logFolder);
+    const disk = (files = await openLogFiles(logFolder));
     return await new Promise((resolve, reject) => {
-      openWalStore({ ...options, store, disk, codec: recordCodec }, (opened) => {
+      openWalStore({ ...options, store, disk, codec: recordCodec, confirm }, (opened) => {
         if (opened instanceof Error) reject(opened);
         else resolve(opened);
       });
     });
   } catch (error) {
     await store.close();
+    files?.close();
     throw openFailure(logFolder, error);
   }
 }

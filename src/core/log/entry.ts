@@ -24,6 +24,9 @@ const LENGTH_AT = CHECKSUM_AT + 4;
 const POSITION_AT = LENGTH_AT + 4;
 export const ENTRY_HEAD_BYTES = POSITION_AT + 8;
 
+/** A segment grows by whole disk sectors, even if a crash or a full disk interrupts the allocation. */
+const SECTOR_BYTES = 512;
+
 export interface LogEntry {
   /** The entry's sequence number. Starts at 1 and is never reused. */
   readonly position: number;
@@ -73,6 +76,17 @@ export function isTorn(segment: Uint8Array, at: number, id: string, position: nu
   // An entry with a valid checksum but another position is not torn: it is left over from before the segment file was
   // reused.
   return isIncarnationAt(segment, at, packedIncarnation(id)) && entryAt(segment, at, id, checksum) === undefined;
+}
+
+/**
+ * Whether the segment ends inside the entry with this position, or directly before it. An append starts only after its
+ * space is allocated, so a crash cannot cause the former. It can cause the latter only at the end of a sector.
+ */
+export function isTruncated(segment: Uint8Array, at: number, id: string, position: number): boolean {
+  if (at + ENTRY_HEAD_BYTES > segment.length) return segment.length % SECTOR_BYTES !== 0;
+  const isThisEntry =
+    isIncarnationAt(segment, at, packedIncarnation(id)) && readUint64(segment, at + POSITION_AT) === position;
+  return isThisEntry && at + readUint32(segment, at + LENGTH_AT) > segment.length;
 }
 
 /** Returns the offset of the next occurrence of the WAL id, or -1. */

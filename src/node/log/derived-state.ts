@@ -4,7 +4,7 @@ import type { Log } from '../../ports/log.js';
 import type { Store } from '../../ports/store.js';
 import type { WalDisk } from '../../ports/wal-disk.js';
 import type { LoggedBatch } from './batch-codec.js';
-import { checkpointEntry, FLUSHED, flushedFrom, flushedEntry, type StoredCheckpoint } from './checkpoints.js';
+import { checkpointEntry, flushedEntry, type StoredCheckpoint } from './checkpoints.js';
 import { Journal } from './journal.js';
 import { KeyFilter } from './key-filter.js';
 
@@ -24,25 +24,25 @@ interface DerivedStateOptions {
 
 type Loaded = (loaded: DerivedState | Error) => void;
 
-/** @param batches - The WAL entries after the checkpoint. */
+/**
+ * @param batches - The WAL entries after the checkpoint.
+ * @param isStoreAhead - Whether the WAL has lost entries whose records were already flushed.
+ */
 export function loadDerivedState(
   options: DerivedStateOptions,
   checkpoint: StoredCheckpoint,
   batches: readonly LoggedBatch[],
+  isStoreAhead: boolean,
   done: Loaded,
 ): void {
-  const { store } = options;
+  if (!isStoreAhead) return load(options, checkpoint, batches, done);
+  // Nothing accounts for the records of the lost entries. Discard the saved state on disk too, before new entries take
+  // the lost positions.
   const { id, position } = checkpoint;
-  const end = position + batches.length;
-  store.metadata('log', FLUSHED, '', 1, (error, [entry]) => {
-    if (error !== null) return done(error);
-    if (entry === undefined || flushedFrom(entry.bytes) <= end) return load(options, checkpoint, batches, done);
-    // The WAL has lost entries whose records were already flushed, so nothing accounts for those records. Discard the
-    // saved state on disk too, before new entries take the lost positions.
-    store.write({ records: [], metadata: [checkpointEntry({ id, position }), flushedEntry(end)] }, (failure) => {
-      if (failure === null) load(options, { id, position }, batches, done);
-      else done(failure);
-    });
+  const metadata = [checkpointEntry({ id, position }), flushedEntry(position + batches.length)];
+  options.store.write({ records: [], metadata }, (failure) => {
+    if (failure === null) load(options, { id, position }, batches, done);
+    else done(failure);
   });
 }
 

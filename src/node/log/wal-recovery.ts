@@ -9,11 +9,15 @@ import type { Random } from '../../ports/random.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import type { FrameReplay, Store } from '../../ports/store.js';
 import { readBatch, type LoggedBatch } from './batch-codec.js';
-import { checkpointFrom, checkpointEntry, type StoredCheckpoint } from './checkpoints.js';
+import { checkpointFrom, checkpointEntry, FLUSHED, flushedFrom, type StoredCheckpoint } from './checkpoints.js';
 import { loadDerivedState } from './derived-state.js';
 import { WalStore, type WalStoreDeps } from './wal-store.js';
 import { PendingChanges } from './pending-changes.js';
-import { WriteAheadLog, type Checkpoint } from './write-ahead-log.js';
+import { WriteAheadLog, type Checkpoint, type WalEnd } from './write-ahead-log.js';
+
+type Confirm = (end: WalEnd, done: (refusal: Error | null) => void) => void;
+
+const proceed: Confirm = (_end, done) => done(null);
 
 export interface WalStoreOptions extends Pick<WalStoreDeps, 'took'> {
   /** The backing store. It must apply writes one at a time, in order. */
@@ -27,48 +31,71 @@ export interface WalStoreOptions extends Pick<WalStoreDeps, 'took'> {
   readonly frames?: FrameReplay | undefined;
   /** Size of a WAL segment. Default: 32 MiB. */
   readonly segmentBytes?: number | undefined;
+  /** Called once the backing store is known to agree with the WAL, before anything is written. It can refuse the start. */
+  readonly confirm?: Confirm | undefined;
 }
 
 /** Opens the store. If the WAL or backing store is corrupt or unreadable, passes an error and changes nothing. */
 export function openWalStore(options: WalStoreOptions, done: (opened: WalStore | Error) => void): void {
-  findCheckpoint(options, (checkpoint) => {
-    if (checkpoint instanceof Error) return done(checkpoint);
-    const { disk, codec, segmentBytes } = options;
-    let log: WriteAheadLog;
-    let batches: LoggedBatch[];
-    try {
-      const [opened, payloads] = WriteAheadLog.open(disk, checkpoint, segmentBytes);
-      log = opened;
-      batches = payloads.map((payload) => readBatch(new PayloadReader(payload), codec));
-    } catch (error) {
-      return done(error instanceof Error ? error : new Error(String(error)));
-    }
-    replay(batches, checkpoint, options, (pending) => {
-      if (pending instanceof Error) return done(pending);
-      loadDerivedState(options, checkpoint, batches, (derived) => {
-        done(derived instanceof Error ? derived : new WalStore({ ...options, ...derived, log, pending }));
+  const { store, confirm = proceed } = options;
+  store.metadata('log', '', '', 1, (error, [entry]) => {
+    if (error !== null) return done(error);
+    if (entry !== undefined) return recover(options, checkpointFrom(entry.bytes), confirm, done);
+    if (options.disk.segments.length > 0)
+      return done(new Error('corruption: a write-ahead log exists, but the store has no checkpoint for it'));
+    confirm('intact', (refusal) => {
+      if (refusal !== null) return done(refusal);
+      writeFirstCheckpoint(options, (first) => {
+        if (first instanceof Error) done(first);
+        else recover(options, first, proceed, done);
       });
     });
   });
 }
 
-/** Reads the checkpoint, or creates the first one if the store is new or was written by a version without a WAL. */
-function findCheckpoint(
-  { store, disk, random, log }: WalStoreOptions,
-  done: (found: StoredCheckpoint | Error) => void,
+function recover(
+  options: WalStoreOptions,
+  checkpoint: StoredCheckpoint,
+  confirm: Confirm,
+  done: (opened: WalStore | Error) => void,
 ): void {
-  store.metadata('log', '', '', 1, (error, [entry]) => {
-    if (error !== null) return done(error);
-    if (entry !== undefined) return done(checkpointFrom(entry.bytes));
-    if (disk.segments.length > 0)
-      return done(new Error('corruption: a write-ahead log exists, but the store has no checkpoint for it'));
-    store.scan('', 1, (failure, { entries }) => {
-      if (failure !== null) return done(failure);
-      const first = { id: random.hex64(), position: 0 };
-      if (entries.length > 0)
-        log.info({ log: first.id }, 'Upgrading a store from an earlier version: adding a write-ahead log');
-      store.write({ records: [], metadata: [checkpointEntry(first)] }, (refused) => done(refused ?? first));
+  const { store, disk, codec, segmentBytes } = options;
+  const hasSegments = disk.segments.length > 0;
+  let log: WriteAheadLog;
+  let batches: LoggedBatch[];
+  try {
+    const [opened, payloads] = WriteAheadLog.open(disk, checkpoint, segmentBytes);
+    log = opened;
+    batches = payloads.map((payload) => readBatch(new PayloadReader(payload), codec));
+  } catch (error) {
+    return done(error instanceof Error ? error : new Error(String(error)));
+  }
+  replay(batches, checkpoint, options, (pending) => {
+    if (pending instanceof Error) return done(pending);
+    store.metadata('log', FLUSHED, '', 1, (error, [entry]) => {
+      if (error !== null) return done(error);
+      const isStoreAhead = entry !== undefined && flushedFrom(entry.bytes) > log.durable;
+      confirm(isStoreAhead ? 'truncated' : hasSegments ? log.end : 'torn', (refusal) => {
+        if (refusal !== null) return done(refusal);
+        loadDerivedState(options, checkpoint, batches, isStoreAhead, (derived) => {
+          done(derived instanceof Error ? derived : new WalStore({ ...options, ...derived, log, pending }));
+        });
+      });
     });
+  });
+}
+
+/** Starts the WAL of a store that is new or was written by a version without a WAL. */
+function writeFirstCheckpoint(
+  { store, random, log }: WalStoreOptions,
+  done: (first: Checkpoint | Error) => void,
+): void {
+  store.scan('', 1, (failure, { entries }) => {
+    if (failure !== null) return done(failure);
+    const first = { id: random.hex64(), position: 0 };
+    if (entries.length > 0)
+      log.info({ log: first.id }, 'Upgrading a store from an earlier version: adding a write-ahead log');
+    store.write({ records: [], metadata: [checkpointEntry(first)] }, (refused) => done(refused ?? first));
   });
 }
 

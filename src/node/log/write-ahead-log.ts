@@ -1,5 +1,5 @@
 /** The segment files of the write-ahead log (WAL). A segment is reused once a checkpoint covers all its entries. */
-import { entriesIn, isTorn, sealEntry, contiguousEntriesAfter } from '../../core/log/entry.js';
+import { entriesIn, isTorn, isTruncated, sealEntry, contiguousEntriesAfter } from '../../core/log/entry.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 
 /** Segment size. An entry may extend past it; the next entry then starts another segment. */
@@ -21,10 +21,15 @@ export interface Checkpoint {
   readonly position: number;
 }
 
+/**
+ * How the WAL ended at startup. A `torn` end is what a crash during an append leaves, but damage to acknowledged entries
+ * can look the same. No crash leaves a `truncated` one.
+ */
+export type WalEnd = 'intact' | 'torn' | 'truncated';
+
 export class WriteAheadLog {
   readonly id: string;
-  /** Whether the WAL ended in a partial entry or a truncated file at startup. Further entries may have been lost. */
-  readonly wasTorn: boolean;
+  readonly end: WalEnd;
   readonly #disk: WalDisk;
   readonly #segmentBytes: number;
   readonly #full: FullSegment[];
@@ -34,16 +39,9 @@ export class WriteAheadLog {
   #durable: number;
   #released = 0;
 
-  private constructor(
-    disk: WalDisk,
-    id: string,
-    segmentBytes: number,
-    held: FullSegment[],
-    at: number,
-    wasTorn: boolean,
-  ) {
+  private constructor(disk: WalDisk, id: string, segmentBytes: number, held: FullSegment[], at: number, end: WalEnd) {
     this.id = id;
-    this.wasTorn = wasTorn;
+    this.end = end;
     this.#disk = disk;
     this.#segmentBytes = segmentBytes;
     this.#full = held;
@@ -89,9 +87,16 @@ export class WriteAheadLog {
         : end >= segmentBytes && isTorn(one.bytes, 0, id, last + 1, disk.checksum),
     );
     const held = found.map(({ segment, last }) => ({ segment, last }));
-    const log = new WriteAheadLog(disk, id, segmentBytes, held, end, wasTorn);
+    const wasTruncated = newest !== undefined && isTruncated(newest.bytes, end, id, last + 1);
+    const ending = wasTruncated ? 'truncated' : wasTorn ? 'torn' : 'intact';
+    const log = new WriteAheadLog(disk, id, segmentBytes, held, end, ending);
     log.release(position);
     return [log, newer.map(({ payload }) => payload)];
+  }
+
+  /** Whether the WAL ended in a partial entry or a truncated file at startup. Further entries may have been lost. */
+  get wasTorn(): boolean {
+    return this.end !== 'intact';
   }
 
   /** The position up to which every entry is synced. */

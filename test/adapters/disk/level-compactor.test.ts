@@ -99,7 +99,9 @@ test('garbage left by an earlier process is freed without a new write', async (t
 
 test('garbage inside a table of the deepest level is freed', async (t) => {
   const folder = await newFolder(t);
-  const database = await openLevelDatabase(folder, {});
+  const opened = await openLevelDatabase(folder, {});
+  const { database } = opened;
+  await opened.confirm();
   await database.batch(KEYS.map((key) => ({ type: 'put', key, value: randomBytes(65_536) })));
   await database.batch(KEYS.map((key) => ({ type: 'del', key })));
   await database.compactRange(Buffer.from('a'), Buffer.from('z'), { keyEncoding: 'buffer' });
@@ -145,7 +147,7 @@ test('closing at any stage of a compaction reports no failure and loses nothing'
 
 test('ranges cover all tables, and live data is not mistaken for garbage, compressible or not', async (t) => {
   for (const value of [() => randomBytes(16_384), () => Buffer.from('abcdefgh'.repeat(2_048))]) {
-    const database = await openLevelDatabase(await newFolder(t), { writeBufferBytes: 65_536 });
+    const { database } = await openLevelDatabase(await newFolder(t), { writeBufferBytes: 65_536 });
     for (const key of KEYS) await database.put(key, value());
     const ranges = splitIntoRanges(database, 16_384);
     t.true(ranges.length > 1);

@@ -93,7 +93,9 @@ function compacting() {
 
 /** Opens a store's components, and calls `step` before and after each durable step of a write. */
 async function components(folder: string, step: () => unknown = () => undefined) {
-  const [database, values] = [await openLevelDatabase(folder, {}), new ValueFiles(folder)];
+  const opened = await openLevelDatabase(folder, {});
+  const [{ database }, values] = [opened, new ValueFiles(folder)];
+  await opened.confirm();
   await values.open(database);
   const writer = new LevelWriter(database);
   const queue = async (make: MakeChanges) => {

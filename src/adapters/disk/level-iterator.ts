@@ -1,0 +1,44 @@
+/**
+ * Reads a range of LevelDB without missing an error. LevelDB's iterator skips a table that it cannot open, and so
+ * returns older values or none. classic-level reports that only if the iterator reaches its end, not if the caller
+ * stops at a limit.
+ */
+import type { LevelDatabase } from './level-database.js';
+
+export type Bounds = { readonly lt: string; readonly reverse?: boolean } & (
+  | { readonly gt: string }
+  | { readonly gte: string }
+);
+
+type Entry = [key: string, value: Uint8Array];
+
+/** Unlike the public `nextv`, this method can read past the iterator's limit, which makes the binding report errors. */
+interface NativeIterator {
+  _nextv(size: number): Promise<Entry[]>;
+}
+
+/**
+ * Returns the first `limit` entries. It may return fewer once their size exceeds `bytesMax`, and then sets `isCut`. The
+ * database must stay open until this settles.
+ */
+export async function readEntries(
+  database: LevelDatabase,
+  bounds: Bounds,
+  limit: number,
+  bytesMax = 2 ** 31,
+): Promise<{ readonly entries: Entry[]; readonly isCut: boolean }> {
+  const iterator = database.iterator({ ...bounds, limit, highWaterMarkBytes: bytesMax });
+  const native = iterator as unknown as NativeIterator;
+  try {
+    const entries = await native._nextv(limit + 1);
+    // This costs nothing if the iterator has ended.
+    const isCut = (await native._nextv(1)).length > 0;
+    if (isCut) {
+      iterator.seek(bounds.lt);
+      await native._nextv(1);
+    }
+    return { entries, isCut };
+  } finally {
+    await iterator.close();
+  }
+}

@@ -1,0 +1,99 @@
+/** Parses LevelDB's log files. LevelDB's doc/log_format.md and db/write_batch.cc define the format. */
+import protobuf from 'protobufjs';
+import { crc32c } from './crc32c.js';
+
+/** A LevelDB log consists of fixed-size blocks. Records are split into fragments that never cross a block boundary. */
+const BLOCK_BYTES = 32 * 1024;
+/** Fragment header: checksum (4 bytes), length (2) and type (1). */
+const HEAD_BYTES = 7;
+const LENGTH_AT = 4;
+const KIND_AT = 6;
+const FULL = 1;
+const FIRST = 2;
+const LAST = 4;
+
+/** LevelDB rotates each CRC and adds this constant, because a CRC over data that contains CRCs is weak. */
+const MASK_DELTA = 0xa282ead8;
+
+/** A log record is a write batch. Its header holds the first sequence number (8 bytes) and the number of changes (4). */
+const COUNT_AT = 8;
+const BATCH_HEAD_BYTES = 12;
+const PUT = 1;
+
+/** Returns the range of sequence numbers in a log, or undefined if it has no intact write. */
+export function sequencesOf(log: Uint8Array): { readonly first: number; readonly last: number } | undefined {
+  let first: number | undefined;
+  let last = 0;
+  for (const record of recordsOf(log)) {
+    const sequence = Number(record.readBigUint64LE());
+    first ??= sequence;
+    last = sequence + record.readUint32LE(COUNT_AT) - 1;
+  }
+  return first === undefined ? undefined : { first, last };
+}
+
+/** Yields the changes of a log record. A deletion has no value. */
+export function* changesIn(record: Buffer): Generator<{ readonly key: Buffer; readonly value: Buffer | undefined }> {
+  for (const batch = protobuf.Reader.create(record.subarray(BATCH_HEAD_BYTES)); batch.pos < batch.len;) {
+    const isPut = batch.uint32() === PUT;
+    yield { key: batch.bytes() as Buffer, value: isPut ? (batch.bytes() as Buffer) : undefined };
+  }
+}
+
+/** Returns the offset of corruption that is followed by another write, or undefined. A torn tail is ignored. */
+export function lostAt(log: Uint8Array): number | undefined {
+  let wrongAt: number | undefined;
+  for (let block = 0; block < log.length; block += BLOCK_BYTES) {
+    const end = Math.min(block + BLOCK_BYTES, log.length);
+    for (let at = block; end - at >= HEAD_BYTES;) {
+      const kind = kindAt(log, at, end);
+      if (kind === undefined) {
+        // The length field may be corrupt, so search for the next fragment byte by byte.
+        wrongAt ??= at;
+        at += 1;
+        continue;
+      }
+      if (wrongAt !== undefined && (kind === FULL || kind === FIRST)) return wrongAt;
+      at += HEAD_BYTES + lengthAt(log, at);
+    }
+  }
+  return undefined;
+}
+
+/** Yields the records of a LevelDB log or manifest (same format), stopping at the first damaged one. */
+export function* recordsOf(log: Uint8Array): Generator<Buffer> {
+  let fragments: Uint8Array[] = [];
+  for (let block = 0; block < log.length; block += BLOCK_BYTES) {
+    const end = Math.min(block + BLOCK_BYTES, log.length);
+    for (let at = block; end - at >= HEAD_BYTES; at += HEAD_BYTES + lengthAt(log, at)) {
+      const kind = kindAt(log, at, end);
+      if (kind === undefined) return;
+      if (kind === FULL || kind === FIRST) fragments = [];
+      fragments.push(log.subarray(at + HEAD_BYTES, at + HEAD_BYTES + lengthAt(log, at)));
+      if (kind === FULL || kind === LAST) yield Buffer.concat(fragments);
+    }
+  }
+}
+
+/** Returns the type of the fragment at `at`, or undefined if no intact fragment starts there. */
+function kindAt(log: Uint8Array, at: number, end: number): number | undefined {
+  const kind = log[at + KIND_AT]!;
+  const length = lengthAt(log, at);
+  if (kind < FULL || kind > LAST || at + HEAD_BYTES + length > end) return undefined;
+  return checksumOf(log.subarray(at + KIND_AT, at + HEAD_BYTES + length)) === checksumAt(log, at) ? kind : undefined;
+}
+
+function lengthAt(log: Uint8Array, at: number): number {
+  return log[at + LENGTH_AT]! | (log[at + LENGTH_AT + 1]! << 8);
+}
+
+/** Reads the stored checksum at an offset. */
+export function checksumAt(file: Uint8Array, at: number): number {
+  return (file[at]! | (file[at + 1]! << 8) | (file[at + 2]! << 16) | (file[at + 3]! << 24)) >>> 0;
+}
+
+/** Computes LevelDB's masked CRC-32C. */
+export function checksumOf(bytes: Uint8Array): number {
+  const checksum = crc32c(bytes);
+  return (((checksum >>> 15) | (checksum << 17)) + MASK_DELTA) >>> 0;
+}
