@@ -1,4 +1,4 @@
-/** Parses LevelDB's log files. LevelDB's doc/log_format.md and db/write_batch.cc define the format. */
+/** Parses LevelDB's log files. LevelDB's db/log_format.h and db/write_batch.cc define the format. */
 import protobuf from 'protobufjs';
 import { crc32c } from './crc32c.js';
 
