@@ -18,7 +18,6 @@ const EXTENDED = [
   'test/adapters/disk/level-compactor.test.ts',
   'test/adapters/disk/level-store.test.ts',
   'test/adapters/disk/level-table-check.test.ts',
-  'test/adapters/disk/start-errors.test.ts',
   'test/adapters/disk/value-files.test.ts',
   'test/adapters/grpc/fairness.test.ts',
   'test/adapters/grpc/public-api',

@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { splitLog, STARTED, wrongKeys, writeFixture } from './start-fixture.js';
+import { splitLog, STARTED, wrongKeys, writeFixture } from '../../adapters/disk/start-fixture.js';
 import type { StartOutcome } from './starter-process.js';
 
 interface Call {
@@ -44,6 +44,9 @@ async function starter(t: ExecutionContext) {
   const reply = async () => (await Promise.race([once(child, 'message'), exited]))[0] as StartOutcome | undefined;
   await reply();
   replace(folder, fixture);
+  // A first start makes calls that later ones do not, such as correcting the mode of the copied folder.
+  child.send('start');
+  await reply();
 
   /** The outcome is undefined if the process ended. */
   const traced = async (options: readonly string[]) => {

@@ -1,7 +1,7 @@
 /** Starts on the fixture in the given folder after each message, and replies with the outcome. */
 import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
 import { messageOf } from '../../../src/core/errors.js';
-import { wrongKeys } from './start-fixture.js';
+import { wrongKeys } from '../../adapters/disk/start-fixture.js';
 
 export interface StartOutcome {
   readonly wrong?: readonly string[];
