@@ -60,7 +60,7 @@ export interface LevelStoreOptions extends LevelTuning {
 }
 
 /** A store that may only be read until {@link confirm} resolves. Closing it before then leaves its files unchanged. */
-export interface ProvisionalStore extends Store {
+interface ProvisionalStore extends Store {
   /** Declares the store complete, which lets it delete and compact files. */
   confirm(): Promise<void>;
 }
