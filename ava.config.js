@@ -12,6 +12,7 @@ export default {
   sortTestFiles: (a, b) => Number(isSlow(b)) - Number(isSlow(a)) || a.localeCompare(b),
   // The longest time without any test result. A simulation can take minutes on a busy machine.
   timeout: '5m',
+  require: ['./scripts/record-file-time.mjs'],
   // Each file needs its own process, because tests use native addons, signals and process.exit.
   workerThreads: false,
 };

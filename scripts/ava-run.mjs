@@ -10,23 +10,22 @@ const cli = join(root, 'node_modules', 'ava', 'entrypoints', 'cli.mjs');
 
 /** Runs AVA with its usual output passed through live, and counts its results from that output.
  * @param {string[]} selection file patterns and options for AVA
- * @param {{ isBackground?: boolean }} [scheduling] a background run gets only CPU time that other processes leave idle
- * @returns {Promise<{ passed: number, failed: number, skipped: number, failedTitles: string[], wasInterrupted: boolean }>}
+ * @param {{ env?: Record<string, string>, isBackground?: boolean }} [settings] `env` adds to the environment. A
+ *   background run gets only CPU time that other processes leave idle.
+ * @returns {Promise<{ passed: number, failed: number, skipped: number, failedTitles: string[] }>}
  */
-export async function runAva(selection, { isBackground = false } = {}) {
-  const env = process.stdout.isTTY ? { FORCE_COLOR: '1', ...process.env } : process.env;
+export async function runAva(selection, { env: added = {}, isBackground = false } = {}) {
+  const env = { ...(process.stdout.isTTY && { FORCE_COLOR: '1' }), ...process.env, ...added };
   const detached = isBackground && process.platform === 'linux';
   const options = { cwd: root, env, detached };
   const ava = spawn(process.execPath, [cli, ...selection], { ...options, stdio: ['ignore', 'pipe', 'inherit'] });
   if (isBackground && ava.pid !== undefined) lowerPriority(ava.pid);
   const finished = new Promise((resolve, reject) => ava.once('error', reject).once('close', resolve));
-  let wasInterrupted = false;
   /**
    * The terminal sends SIGINT to AVA directly, unless AVA has its own session.
    * @param {NodeJS.Signals} signal
    */
   const interrupt = (signal) => {
-    wasInterrupted = true;
     if (detached && ava.pid !== undefined && ava.exitCode === null && ava.signalCode === null)
       process.kill(-ava.pid, signal);
     else if (signal === 'SIGTERM') ava.kill(signal);
@@ -39,7 +38,7 @@ export async function runAva(selection, { isBackground = false } = {}) {
   }
   const exitCode = await finished;
   process.off('SIGTERM', interrupt).off('SIGINT', interrupt);
-  return { ...tally.result(exitCode === 0), wasInterrupted };
+  return tally.result(exitCode === 0);
 }
 
 /**

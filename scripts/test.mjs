@@ -1,15 +1,17 @@
-/** `npm test` and `npm run test:extended`: builds, runs the static checks and the tests, and prints a summary line. */
+/** `npm test` and the other suites: builds, runs the static checks and the tests, and prints a summary line. */
 import { relative, resolve } from 'node:path';
 import { runAva } from './ava-run.mjs';
+import { slowestFiles, withFileTimes } from './file-times.mjs';
 import { compiles, isFormatted, lints } from './gates.mjs';
 import { prepareDependencies } from './prepare.mjs';
 import { root } from './root.mjs';
-import { covers, splitIntoRuns, splitIntoSuites, testFiles } from './test-suites.mjs';
+import { covers, splitIntoRuns, suiteOf, SUITES, testFiles } from './test-suites.mjs';
 
 const AVA_OPTION_WITH_VALUE = /^(-[mcT]|--(match|concurrency|timeout|node-arguments))$/;
 
-const isExtended = process.argv.includes('--extended');
-const args = process.argv.slice(2).filter((argument) => argument !== '--extended');
+const namedSuites = SUITES.filter((suite) => process.argv.includes(`--${suite}`));
+const suites = namedSuites.length === 0 ? ['quick'] : namedSuites;
+const args = process.argv.slice(2).filter((argument) => !SUITES.some((suite) => argument === `--${suite}`));
 const avaOptions = args.filter(isOption);
 const paths = args.filter((argument, index) => !isOption(argument, index));
 const matchesTitles = avaOptions.some((option) => /^(-m|--match)/.test(option));
@@ -20,7 +22,7 @@ const failedTitles = [];
 await runStep('Dependencies', prepareDependencies);
 if (results.failed === 0) {
   await runStep('Type check and build', compiles);
-  if (!isExtended && paths.length === 0 && !matchesTitles) {
+  if (suites.includes('quick') && paths.length === 0 && !matchesTitles) {
     await runStep('Format', isFormatted);
     await runStep('Lint', lints);
   }
@@ -54,19 +56,16 @@ async function runStep(name, step) {
 /** Runs the selected test files and returns the number of failures. */
 async function runTests() {
   const selected = selectFiles();
-  const { quick } = splitIntoSuites(testFiles());
   // Extra CA certificates triple the startup time of every Node process, and quick tests connect only to loopback.
-  if (selected.every((file) => quick.includes(file))) delete process.env.NODE_EXTRA_CA_CERTS;
+  if (selected.every((file) => suiteOf(file) === 'quick')) delete process.env.NODE_EXTRA_CA_CERTS;
   // --match needs a single run, because AVA fails a run in which no title matches.
-  const { ordinary, heavy, background } = matchesTitles
-    ? { ordinary: selected, heavy: [], background: [] }
-    : splitIntoRuns(selected);
-  const runs = ordinary.length === 0 ? [] : [await runFiles(ordinary, [])];
-  if (heavy.length > 0 && !runs.some(({ wasInterrupted }) => wasInterrupted)) {
-    const running = [runFiles(heavy, ['--serial', '--timeout=20m'])];
-    if (background.length > 0) running.push(runFiles(background, ['--timeout=40m'], { isBackground: true }));
-    runs.push(...(await Promise.all(running)));
-  }
+  const { foreground, background } = matchesTitles ? { foreground: selected, background: [] } : splitIntoRuns(selected);
+  const { runs, times } = await withFileTimes(async (env) => {
+    const running = [runFiles(foreground, [], { env })];
+    if (background.length > 0) running.push(runFiles(background, ['--timeout=60m'], { env, isBackground: true }));
+    return { runs: await Promise.all(running) };
+  });
+  console.log(`\n${slowestFiles(times, background)}\n`);
   let failures = 0;
   for (const tests of runs) {
     results.passed += tests.passed;
@@ -80,20 +79,20 @@ async function runTests() {
 /**
  * @param {readonly string[]} files
  * @param {readonly string[]} options for AVA
- * @param {Parameters<typeof runAva>[1]} [scheduling]
+ * @param {Parameters<typeof runAva>[1]} settings
  */
-function runFiles(files, options, scheduling) {
+function runFiles(files, options, settings) {
   const compiled = files.map((file) => `dist/${file.replace(/\.ts$/, '.js')}`);
-  return runAva([...compiled, ...options, ...avaOptions], scheduling);
+  return runAva([...compiled, ...options, ...avaOptions], settings);
 }
 
-/** Returns the test files named on the command line, or the whole suite if none are named. */
+/** Returns the test files named on the command line, or those of the selected suites if none are named. */
 function selectFiles() {
   const files = testFiles();
-  if (paths.length === 0) return splitIntoSuites(files)[isExtended ? 'extended' : 'quick'];
+  if (paths.length === 0) return files.filter((file) => suites.includes(suiteOf(file)));
   return paths.flatMap((path) => {
     const entry = relative(root, resolve(root, path)).replaceAll('\\', '/');
-    const found = files.filter((file) => covers([entry], file));
+    const found = files.filter((file) => covers(entry, file));
     if (found.length === 0) throw new Error(`No test file matches ${path}. Name a folder or a .test.ts file in test/.`);
     return found;
   });

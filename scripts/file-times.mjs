@@ -1,0 +1,44 @@
+/** Collects the time that each test file took, as recorded by record-file-time.mjs, and lists the slowest files. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** @typedef {{ file: string, elapsedSeconds: number, cpuSeconds: number }} FileTime */
+
+const FILES_LISTED = 10;
+
+/**
+ * Calls `run` with the environment variable that makes test processes record their time.
+ * @template T
+ * @param {(env: Record<string, string>) => Promise<T>} run
+ * @returns {Promise<T & { times: FileTime[] }>}
+ */
+export async function withFileTimes(run) {
+  const folder = mkdtempSync(join(tmpdir(), 'fulcrum-times-'));
+  const path = join(folder, 'times.ndjson');
+  try {
+    writeFileSync(path, '');
+    const result = await run({ FULCRUM_TEST_TIMES: path });
+    const lines = readFileSync(path, 'utf8').split('\n').slice(0, -1);
+    return { ...result, times: lines.map((line) => JSON.parse(line)) };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Returns a table of the slowest files. A background file is ranked by CPU time, because it mostly waits for a core.
+ * @param {readonly FileTime[]} times
+ * @param {readonly string[]} background
+ */
+export function slowestFiles(times, background) {
+  /** @param {FileTime} time */
+  const rank = (time) => Math.max(time.cpuSeconds, background.includes(time.file) ? 0 : time.elapsedSeconds);
+  /** @param {number} seconds */
+  const cell = (seconds) => `${seconds.toFixed(1)} s`.padStart(9);
+  const rows = times
+    .toSorted((a, b) => rank(b) - rank(a))
+    .slice(0, FILES_LISTED)
+    .map(({ file, elapsedSeconds, cpuSeconds }) => `${cell(elapsedSeconds)} ${cell(cpuSeconds)}  ${file}`);
+  return ['  elapsed       CPU  slowest files', ...rows].join('\n');
+}
