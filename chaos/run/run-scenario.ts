@@ -43,6 +43,11 @@ export type RunPhase = 'starting' | 'running' | 'healing' | 'converging' | 'chec
 export interface RunWatcher {
   phase(phase: RunPhase, history: readonly HistoryEvent[]): void;
   span(span: Span, what: 'begins' | 'confirmed' | 'ends'): void;
+  /**
+   * Awaited before a step begins, a fault is healed or the run ends. The wait postpones the rest of the scenario, so a
+   * test can let a slow machine confirm its faults and complete some calls.
+   */
+  beforeAdvance?(spans: readonly Span[], history: readonly HistoryEvent[]): Promise<void>;
 }
 
 export interface RunResult {
@@ -117,7 +122,11 @@ async function runOn(
   const history: HistoryEvent[] = [];
   const workloads = scenario.workloads.map((name) => WORKLOADS[name]({ levels: LEVELS, timeoutMs: CALL_TIMEOUT_MS }));
   const keys = workloads.flatMap((workload) => workload.keys);
-  const player = new StepPlayer(cluster, (span, what) => watcher?.span(span, what));
+  const player: StepPlayer = new StepPlayer(
+    cluster,
+    (span, what) => watcher?.span(span, what),
+    async () => watcher?.beforeAdvance?.(player.spans, history),
+  );
   const any = await cluster.connect({ name: 'any' });
   const clients = new Map([...pinned, ['any', any]]);
   for (const client of scenario.clients ?? []) clients.set(client.name, await cluster.connect(client));

@@ -13,6 +13,7 @@ import { bandwidth, latency, resets } from '../faults/link-faults.js';
 import { clockSkew, slowDisk, stalledDisk, kill, pause, powerCut } from '../faults/node-faults.js';
 import { partition } from '../faults/partition.js';
 import type { SystemUnderTest } from '../system-under-test.js';
+import { Schedule } from './schedule.js';
 
 /** The period of one fault or action, on the clock of the history's events. */
 export interface Span {
@@ -48,23 +49,25 @@ export class StepPlayer {
   constructor(
     private readonly cluster: SystemUnderTest,
     private readonly onSpan?: OnSpan,
+    private readonly beforeAdvance?: () => Promise<void>,
   ) {}
 
   /** Resolves when the time is up and every step has been performed. Open faults last until `onTimeUp` resolves. */
   async play(steps: readonly Step[], lengthMs: number, onTimeUp?: () => Promise<void>): Promise<void> {
-    const startMs = historyTimeMs();
+    const endOf = ({ atMs, forMs }: Step): number => (forMs === undefined ? lengthMs : atMs + forMs);
+    const schedule = new Schedule([...steps.flatMap((step) => [step.atMs, endOf(step)]), lengthMs], this.beforeAdvance);
     const under: Promise<void>[] = [];
     for (const step of steps) {
-      await sleep(Math.max(0, startMs + step.atMs - historyTimeMs()));
-      under.push(this.#perform(step, startMs + lengthMs));
+      await schedule.reach(step.atMs);
+      under.push(this.#perform(step, endOf(step), schedule));
     }
-    await sleep(Math.max(0, startMs + lengthMs - historyTimeMs()));
+    await schedule.reach(lengthMs);
     await Promise.all(under);
     await onTimeUp?.();
     await this.#healAll();
   }
 
-  async #perform({ action, forMs }: Step, endMs: number): Promise<void> {
+  async #perform({ action, atMs, forMs }: Step, endMs: number, schedule: Schedule): Promise<void> {
     const title = Object.values(action).join(' ');
     if (isInstant(action)) return this.#recordAction(title, () => this.#execute(action));
     let fault: Fault;
@@ -78,14 +81,13 @@ export class StepPlayer {
       });
     }
     const span = this.#begin(fault.description);
-    const healAtMs = forMs === undefined ? endMs : span.fromMs + forMs;
     const active = { span, fault };
     this.#active.push(active);
     try {
       await fault.inject();
-      await this.#confirm(active, healAtMs, forMs ?? endMs - span.fromMs);
+      await this.#confirm(active, () => schedule.hasReached(endMs), endMs - atMs);
       if (forMs === undefined) return;
-      await sleep(Math.max(0, healAtMs - historyTimeMs()));
+      await schedule.reach(endMs);
       await this.#heal(active);
     } catch (error) {
       span.problem = messageOf(error);
@@ -118,9 +120,9 @@ export class StepPlayer {
     this.#end(span);
   }
 
-  async #confirm({ span, fault }: Active, untilMs: number, lastsMs: number): Promise<void> {
+  async #confirm({ span, fault }: Active, isOver: () => boolean, lastsMs: number): Promise<void> {
     let missing: string | undefined;
-    while (span.toMs === undefined && historyTimeMs() < untilMs) {
+    while (span.toMs === undefined && !isOver()) {
       missing = await fault.probe().catch(messageOf);
       if (missing === undefined) {
         span.confirmedMs = historyTimeMs();

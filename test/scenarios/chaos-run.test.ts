@@ -8,6 +8,7 @@ import { judge, runScenario } from '../../chaos/run/run-scenario.js';
 import { chaosRun } from '../../src/bin/commands/chaos-run.js';
 import { EXIT } from '../../src/bin/terminal/exit-codes.js';
 import { Output } from '../../src/bin/terminal/output.js';
+import { pacedByProgress, SUCCESSES_MIN } from './paced-by-progress.js';
 
 const SCENARIO = `
 title A pause
@@ -17,6 +18,9 @@ seconds 6
 
 at 1s for 3s  pause n2
 `;
+
+const runPaced: typeof runScenario = (scenario, options) =>
+  runScenario(scenario, { ...options, pauseMs: 20, watcher: pacedByProgress() });
 
 async function workplace(t: ExecutionContext): Promise<{ folder: string; scenario: string }> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-chaos-run-'));
@@ -47,13 +51,18 @@ test.serial('a chaos run without violations exits with 0 and writes a history th
   t.timeout(180_000);
   const { folder, scenario } = await workplace(t);
   const output = new Kept();
-  const code = await chaosRun(scenario, { seed: 3, report: folder, policy: 'PC/EC', toxiproxy: 'embedded' }, output);
+  const code = await chaosRun(
+    scenario,
+    { seed: 3, report: folder, policy: 'PC/EC', toxiproxy: 'embedded' },
+    output,
+    runPaced,
+  );
   t.is(code, EXIT.done, JSON.stringify(output.documents));
   const [document] = output.documents as { folder: string; held: boolean; spans: { confirmedS: number | null }[] }[];
   t.true(document?.held);
   t.true(document?.spans.some(({ confirmedS }) => confirmedS !== null));
   const history = parseHistory(await readFile(join(document!.folder, 'history.ndjson'), 'utf8'));
-  t.true(history.length > 100);
+  t.true(history.length > SUCCESSES_MIN);
   t.is(judge(history, 3).verdict, 'valid');
   const verdicts = JSON.parse(await readFile(join(document!.folder, 'verdicts.json'), 'utf8')) as {
     moments: unknown[];
@@ -84,9 +93,10 @@ test.serial('a run with a violation exits with 1, and the report names the viola
   t.timeout(180_000);
   const { folder, scenario } = await workplace(t);
   const output = new Kept();
+  await writeFile(scenario, 'title T\nworkload register\nseconds 2\nat 1s pause n2\n');
   const options = { seed: 4, report: folder, policy: 'PC/EC', toxiproxy: 'embedded' } as const;
   const code = await chaosRun(scenario, options, output, async (...args) => {
-    const run = await runScenario(...args);
+    const run = await runPaced(...args);
     const history = [...run.history, ...staleRead(run.history)];
     return { ...run, history, result: judge(history, 3) };
   });

@@ -1,6 +1,7 @@
 /** Runs the standard workloads and checkers against real Cassandra nodes, with every supported fault. */
 import { parseScenario } from '../../../chaos/scenario/parse.js';
 import { runScenario } from '../../../chaos/run/run-scenario.js';
+import { pacedByProgress, SUCCESSES_MIN } from '../../scenarios/paced-by-progress.js';
 import { withCassandra } from './with-cassandra.js';
 
 const SCENARIO = `
@@ -19,13 +20,14 @@ at 13s for 3s  kill n2
 `;
 
 withCassandra('network and process faults take effect on Cassandra, and all guarantees hold', async (t) => {
-  t.timeout(400_000);
+  t.timeout(600_000);
   const scenario = parseScenario('everything', SCENARIO);
   const { result, spans } = await runScenario(scenario, {
     engine: 'cassandra',
     policy: 'PA/EL',
     seed: 7,
     pauseMs: 20,
+    watcher: pacedByProgress(),
   });
   t.deepEqual(
     spans.filter(({ confirmedMs, problem }) => confirmedMs === undefined || problem !== undefined),
@@ -33,6 +35,6 @@ withCassandra('network and process faults take effect on Cassandra, and all guar
   );
   t.is(spans.length, scenario.steps.length);
   t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.flatMap(({ violations }) => violations.slice(0, 2))));
-  t.true(result.outcomes.ok > 50);
+  t.true(result.outcomes.ok >= SUCCESSES_MIN);
   t.true(result.verdicts.find(({ checker }) => checker === 'convergence')!.checkedOperations > 0);
 });
