@@ -4,6 +4,7 @@ import { clockSkew, slowDisk, stalledDisk, powerCut } from '../../chaos/faults/n
 import { startChaosCluster } from '../../chaos/chaos-cluster.js';
 import { startCluster } from '../../cluster/index.js';
 import { chaosState, setClock, setDisk } from '../../src/adapters/grpc/admin/chaos-client.js';
+import { until } from '../until.js';
 
 test.serial('a node that is not in chaos mode rejects faults and explains how to enable them', async (t) => {
   const cluster = await startCluster({ nodes: 1 });
@@ -37,7 +38,7 @@ test.serial('clock and disk faults can be injected, confirmed and healed', async
   const client = await cluster.connect();
   await client.put('k', 'v', { level: 'QUORUM' });
   await t.throwsAsync(client.put('k', 'w', { level: 'ALL', timeoutMs: 1_500 }));
-  t.true((await chaosState(address)).heldWrites > 0);
+  await until(async () => (await chaosState(address)).heldWrites > 0);
   await cluster.heal();
   t.deepEqual(await chaosState(address), {
     node: 'n1',

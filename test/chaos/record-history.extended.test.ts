@@ -12,7 +12,7 @@ test.serial('every client call is recorded, and the history passes the checkers'
   const client = recordHistory(await cluster.connect());
 
   const { version } = await client.put('k', 'a');
-  await client.compareAndSet('k', 'b', { expect: version, ttlMs: 60_000 });
+  await client.compareAndSet('k', 'b', { expect: version, ttlMs: 30_000 });
   await t.throwsAsync(client.compareAndSet('k', 'c', { expect: version }), { code: 'CONDITION_FAILED' });
   await client.get('k');
   await client.delete('k');
@@ -101,14 +101,14 @@ test.serial('session calls are recorded with their session name and written vers
 });
 
 test.serial('an unanswered write is recorded as unknown, and a definite rejection as a failure', async (t) => {
-  const cluster = await startCluster();
+  const cluster = await startCluster({ nodes: 1, replicas: 1 });
   t.teardown(() => cluster.stop());
-  const client = recordHistory(await cluster.connect({ timeoutMs: 1_500, attemptTimeoutMs: 700 }), { process: 'me' });
+  const client = recordHistory(await cluster.connect({ timeoutMs: 60_000 }), { process: 'me' });
   await client.put('k', 'a');
-  for (const id of ['n1', 'n2', 'n3']) await cluster.pause(id);
-  await t.throwsAsync(client.put('k', 'b'));
+  await cluster.pause('n1');
+  await t.throwsAsync(client.put('k', 'b', { timeoutMs: 1_500 }));
   await t.throwsAsync(client.put('', 'c'), { code: 'INVALID_ARGUMENT' });
-  for (const id of ['n1', 'n2', 'n3']) await cluster.resume(id);
+  await cluster.resume('n1');
 
   const [first, second, third] = pairOperations(client.history);
   t.deepEqual([first?.outcome, second?.outcome, third?.outcome], ['ok', 'unknown', 'fail']);

@@ -1,47 +1,21 @@
 /** The key index on one real node, with Cassandra's default limit of 100,000 tombstones per read. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import test, { type ExecutionContext } from 'ava';
 import driver from 'cassandra-driver';
 import { loadKeys, numberedKey } from '../../../chaos/cassandra/bulk-load.js';
-import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
 import { openCql, type CqlAnswer } from '../../../src/adapters/cassandra/cql.js';
 import { LEASE_MS } from '../../../src/adapters/cassandra/index-directory.js';
-import { initKeyspace, type InitOptions } from '../../../src/adapters/cassandra/keyspace-init.js';
+import { initKeyspace } from '../../../src/adapters/cassandra/keyspace-init.js';
 import { groupsOf } from '../../../src/adapters/cassandra/maintenance-session.js';
 import { migrateKeyspace, sweepKeyspace } from '../../../src/adapters/cassandra/maintenance.js';
 import { COMPARE_AND_SET, reads } from '../../../src/adapters/cassandra/schema.js';
-import { connect } from '../../../src/index.js';
+import type { Client } from '../../../src/index.js';
 import { RunningCli, workFolder } from '../../integration/cli/run-cli.js';
+import { until } from '../../until.js';
+import { client, keyspace, OVER_THE_LIMIT, scanned } from './single-node.js';
 import { withCassandra } from './with-cassandra.js';
 
-type Client = Awaited<ReturnType<typeof connect>>;
-
-const OVER_THE_LIMIT = 106_000;
 const SHORT_LEASE_MS = 400;
-
-let starting: ReturnType<typeof startCassandra> | undefined;
-
-test.after.always('Cassandra is stopped', async () => (await starting)?.stop());
-
-async function keyspace(t: ExecutionContext, name: string, options?: InitOptions): Promise<string> {
-  t.timeout(240_000);
-  const url = `cassandra://${(await (starting ??= startCassandra(1))).addresses[0]}/${name}`;
-  if (options !== undefined) await initKeyspace(url, { copies: 1, ...options });
-  return url;
-}
-
-async function client(t: ExecutionContext, url: string): Promise<Client> {
-  const db = await connect({ url, level: 'QUORUM', timeoutMs: 30_000 });
-  t.teardown(() => db.close());
-  return db;
-}
-
-async function scanned(db: Client, options: Parameters<Client['scan']>[0] = {}): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const { key } of db.scan(options)) keys.push(key);
-  return keys;
-}
 
 /** Runs CQL statements, and returns the rows of the last one. */
 async function execute(url: string, ...texts: readonly string[]): Promise<CqlAnswer['rows']> {
@@ -139,15 +113,6 @@ for (const schema of [1, 2] as const) {
   });
 }
 
-withCassandra('a schema 1 sweep of more keys than the tombstone limit leaves scans and sweeps working', async (t) => {
-  const url = await keyspace(t, 'old', { schema: 1, buckets: 1 });
-  t.timeout(600_000);
-  await loadKeys(url, OVER_THE_LIMIT, (at) => (at === OVER_THE_LIMIT - 1 ? 'live' : 'gone'));
-  t.true((await sweepKeyspace(url)).removed > 100_000);
-  t.deepEqual(await scanned(await client(t, url)), [numberedKey(OVER_THE_LIMIT - 1)]);
-  t.like(await sweepKeyspace(url), { removed: 0 });
-});
-
 withCassandra(
   'an index that an older sweep broke is explained, and a migration under writes replaces it',
   async (t) => {
@@ -166,8 +131,7 @@ withCassandra(
 
     // The documented remedy for a keyspace that must stay at schema 1.
     await execute(url, 'ALTER TABLE fulcrum_keys WITH gc_grace_seconds = 0');
-    let found: string[] | undefined;
-    while (found === undefined) found = await scanned(db).catch(() => sleep(200, undefined));
+    const found = await until(() => scanned(db).catch(() => sleep(200, undefined)));
     t.deepEqual(found, [numberedKey(0)]);
     await execute(url, 'ALTER TABLE fulcrum_keys WITH gc_grace_seconds = 864000');
 

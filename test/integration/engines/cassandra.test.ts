@@ -8,6 +8,7 @@ import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-st
 import { LIST_KEY, READ, readSettings, WRITE } from '../../../src/adapters/cassandra/schema.js';
 import { connect, type Level } from '../../../src/index.js';
 import { withCassandra } from '../../chaos/cassandra/with-cassandra.js';
+import { until } from '../../until.js';
 import { refusal, untilAnswered } from '../calls/client-helpers.js';
 import { CLI, RunningCli, workFolder } from '../cli/run-cli.js';
 import { assertLiveCopy } from './live-copy.js';
@@ -120,14 +121,10 @@ withCassandra('Cassandra: each level stays available only while enough servers a
  * Retries until the call fails as UNAVAILABLE with `counts`. Calls time out until Cassandra detects the dead servers.
  */
 async function untilRefused(call: () => Promise<unknown>, counts: object): Promise<void> {
-  for (;;) {
-    const error = await refusal(call());
-    if (
-      error.code === 'UNAVAILABLE' &&
-      isDeepStrictEqual({ required: error.required, received: error.received }, counts)
-    )
-      return;
-  }
+  await until(async () => {
+    const { code, required, received } = await refusal(call());
+    return code === 'UNAVAILABLE' && isDeepStrictEqual({ required, received }, counts);
+  });
 }
 
 async function sweep(url: string): Promise<unknown> {

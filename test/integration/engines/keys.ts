@@ -8,6 +8,7 @@ import type { Cases } from './cases.js';
 
 const WAIT_MS = 60_000;
 const QUORUM = { level: 'QUORUM' } as const;
+const HOUR_MS = 3_600_000;
 const MIB = 1_048_576;
 
 /** The guarantees that a receipt may report at each level. */
@@ -128,15 +129,17 @@ export const keyCalls: Cases = {
   'update keeps the expiry time, and an expired key can be created again': async (t, connect) => {
     const db = await connect(t);
     const startedMs = Date.now();
-    await db.put('visits', 1, { ttlMs: 3_000, ...QUORUM });
-    await db.create('kept', 1, { ttlMs: 3_000 });
-    const read = await db.get('visits', QUORUM);
-    t.true(matchesTtl(read.expiresAtMs, 3_000, startedMs));
+    await db.put('visits', 1, { ttlMs: HOUR_MS, ...QUORUM });
+    await db.create('kept', 1, { ttlMs: HOUR_MS });
+    const { expiresAtMs } = await db.get('visits', QUORUM);
+    t.true(matchesTtl(expiresAtMs, HOUR_MS, startedMs));
     const next = (n: number | undefined): number => (n ?? 0) + 1;
     t.is((await db.update('visits', next)).value, 2);
     t.is((await db.update('kept', next, { ttlMs: Infinity })).value, 2);
+    t.like(await db.get('visits', QUORUM), { value: 2, expiresAtMs });
+    t.like(await db.get('kept', QUORUM), { value: 2, expiresAtMs: undefined });
+    await db.update('visits', next, { ttlMs: 200 });
     t.true(await waitUntil(async () => !(await db.get('visits', QUORUM)).found, WAIT_MS));
-    t.is((await db.get('kept', QUORUM)).value, 2);
     t.false((await db.create('visits', 'again')).existed);
     t.is((await db.get('visits', QUORUM)).expiresAtMs, undefined);
   },

@@ -7,7 +7,9 @@ import { connect } from '../../../src/index.js';
 import { putAll } from '../calls/client-helpers.js';
 import { RunningCli, workFolder, type Finished } from '../cli/run-cli.js';
 
-const KEYS = 1_500;
+const CRASH = new URL('crash-after-checkpoint.js', import.meta.url).href;
+/** More than three of the copy's batches. */
+const KEYS = 800;
 const WAIT_MS = 60_000;
 const QUORUM = { level: 'QUORUM' } as const;
 
@@ -32,17 +34,16 @@ export async function assertLiveCopy(t: ExecutionContext, url: string): Promise<
   await here.put('k00002', 'not for ever', { ttlMs: 3_600_000 });
 
   const folder = await workFolder(t);
-  const begin = (...more: readonly string[]): RunningCli =>
-    new RunningCli(folder, ['copy', '--to', url, '--nodes', cluster.addresses.join(','), '--json', ...more]);
+  const args = ['copy', '--to', url, '--nodes', cluster.addresses.join(','), '--json'];
+  const begin = (...more: readonly string[]): RunningCli => new RunningCli(folder, [...args, ...more]);
   const verdict = async (): Promise<[Finished['code'], Verdict]> => {
     const { code, out, err } = await begin('--verify').finished;
     return [code, JSON.parse(out || `{"error": ${JSON.stringify(err)}}`) as Verdict];
   };
 
-  const first = begin();
-  t.true(await waitUntil(() => readdirSync(folder).some((name) => name.endsWith('.cursor')), WAIT_MS), first.err);
-  first.child.kill('SIGKILL');
+  const first = new RunningCli(folder, args, undefined, { NODE_OPTIONS: `--import ${CRASH}` });
   await first.finished;
+  t.is(first.child.signalCode, 'SIGKILL', first.err);
   // Change and delete both keys that were already copied and keys that the interrupted copy has not reached.
   for (const key of [keys[0]!, keys[KEYS - 1]!]) await here.delete(key, QUORUM);
   for (const key of [keys[1]!, keys[KEYS - 2]!]) await here.put(key, 'changed', QUORUM);
