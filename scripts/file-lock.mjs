@@ -1,5 +1,6 @@
 import { linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { withProgress } from './progress.mjs';
 
 const POLL_MS = 100;
 const GIVE_UP_MS = 600_000;
@@ -12,17 +13,22 @@ const GIVE_UP_MS = 600_000;
  */
 export function exclusively(lockFile, work) {
   mkdirSync(dirname(lockFile), { recursive: true });
+  if (!take(lockFile)) withProgress('waiting for another command to install or build', () => waitAndTake(lockFile));
+  try {
+    return work();
+  } finally {
+    rmSync(lockFile, { force: true });
+  }
+}
+
+/** @param {string} lockFile */
+function waitAndTake(lockFile) {
   const deadline = performance.now() + GIVE_UP_MS;
   while (!take(lockFile)) {
     const holder = holderOf(lockFile);
     if (holder !== undefined && !isAlive(holder)) rmSync(lockFile, { force: true });
     else if (performance.now() > deadline) throw new Error(`process ${holder ?? '?'} still holds ${lockFile}`);
     else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
-  }
-  try {
-    return work();
-  } finally {
-    rmSync(lockFile, { force: true });
   }
 }
 

@@ -21,7 +21,8 @@ export const isNestedInstall = () => process.env['FULCRUM_INSTALLING'] === root;
 /** Installs exactly what package-lock.json names; throws when npm fails. */
 export function install() {
   const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
-  const options = ['--include=dev', '--no-audit', '--no-fund', '--loglevel=error'];
+  // With --foreground-scripts, npm names each install script and shows its output, such as that of a native build.
+  const options = ['--include=dev', '--foreground-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
   const { status, error } = spawnSync(npm, ['ci', ...options], {
     cwd: root,
     env: { ...installEnv(), FULCRUM_INSTALLING: root },

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { build, buildIsStale } from './build.mjs';
 import { exclusively } from './file-lock.mjs';
 import { install, installIsStale, isNestedInstall } from './install.mjs';
+import { say, withProgress } from './progress.mjs';
 import { root } from './root.mjs';
 
 const lockFile = join(root, 'dist', '.lock');
@@ -12,8 +13,8 @@ export function prepareDependencies() {
   if (!installIsStale()) return;
   exclusively(lockFile, () => {
     if (!installIsStale()) return;
-    say('installing dependencies (npm ci)');
-    install();
+    say('installing dependencies (npm ci). The first installation can take a few minutes.');
+    withProgress('installing dependencies', install);
   });
 }
 
@@ -23,7 +24,7 @@ export function prepareBuild() {
   return exclusively(lockFile, () => {
     if (!buildIsStale()) return true;
     say('building (tsc)');
-    return build();
+    return withProgress('building', build);
   });
 }
 
@@ -32,9 +33,6 @@ export function prepare() {
   prepareDependencies();
   if (!prepareBuild()) throw new Error('the build failed: see the messages above');
 }
-
-/** @param {string} text */
-const say = (text) => process.stderr.write(`fulcrum: ${text}\n`);
 
 // `npm ci` runs this script too. If install() started it, the outer process holds the lock and builds afterwards.
 if (process.argv[1] === import.meta.filename && !isNestedInstall()) prepare();
