@@ -6,7 +6,7 @@ import { cassandraInstallation } from '../../../chaos/cassandra/installation.js'
 /** Downloading Cassandra takes about 30 s. A much longer wait means that the Maven repository is unreachable. */
 const TIMEOUT_MS = 120_000;
 
-const notice = setInterval(() => console.error('Downloading Cassandra (66 MB) with Maven.'), 15_000);
+const notice = setInterval(() => process.stderr.write('Downloading Cassandra (66 MB) with Maven.\n'), 15_000);
 const isThere = await Promise.race([
   cassandraInstallation().then(Boolean, () => false),
   sleep(TIMEOUT_MS, false, { ref: false }),
