@@ -38,7 +38,7 @@ export function wireMembership(deps: MembershipWiringDeps): MembershipComponents
   const { context, ring, background, execute } = deps;
   const { trees, keyRepair, throttle } = background;
   const learner = new Learner({ context, ring, trees, keyRepair, throttle, epoch: () => members.config.epoch });
-  const register = new MembershipRegister(context, execute, (config) => members.adopt(config));
+  const register = new MembershipRegister(context, execute, (config) => members.adopt(config), deps.onFatal);
   const members: MemberLifecycle = new MemberLifecycle({
     ...deps,
     learner,

@@ -60,6 +60,6 @@ export interface NodeOptions {
   readonly onVote?: () => void;
   /** Called when a peer reports that this node has lost data. The process must restart and recover as a learner. */
   readonly onDataLoss: (lossEvidence: string) => void;
-  /** Called on disk failure. The process must exit, because it cannot make writes durable. */
+  /** Called on a disk failure or a violated invariant. The process must exit before it writes or replies again. */
   readonly onFatal: (error: Error) => void;
 }

@@ -77,7 +77,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#options = options;
     const { self, cluster, store, memory } = options;
     this.#ring = new Ring({ ...(memory.membershipConfig.layout ?? cluster), lost: lostIn(memory.membershipConfig) });
-    const heard = new PeerWalPositions(self.node, memory.heard);
+    const heard = new PeerWalPositions(self.node, memory.heard, options.onFatal);
     this.#context = createNodeContext(options, heard, this.#ring, this.#admission, (key, { attempt }, done) =>
       this.#router.transactions.releases.recover(attempt, [key], done),
     );

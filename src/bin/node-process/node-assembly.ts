@@ -61,7 +61,7 @@ interface AssemblyOptions {
   /** The shared secret with which nodes authenticate each other without TLS. */
   readonly secret: Uint8Array;
   readonly log: Log;
-  /** Called on a disk failure. The process must exit. */
+  /** Called on a disk failure or a violated invariant. The process must exit. */
   readonly onFatal: (error: Error) => void;
   /**
    * Called when a peer reveals that this node has lost data. The node must restart and recover the data before it
@@ -197,7 +197,7 @@ export class NodeAssembly {
       onVerified: (done: number, total: number) => this.#startup.verified(done, total),
     };
     const isOnlyCopy = Math.min(topology.replicas, topology.nodes.length) === 1;
-    const wal = { frames: replayOf(replicationCodec), took: this.#changes.took };
+    const wal = { frames: replayOf(replicationCodec), took: this.#changes.took, onFatal: this.#options.onFatal };
     const options = { ...system, ...wal, tuning, folder, log, isOnlyCopy };
     const damage = topology.nodes.length === 1 ? undefined : await readDamageMarker(folder);
     const opening = damage === undefined ? openNodeStore(options) : Promise.reject(damagedBefore(damage));

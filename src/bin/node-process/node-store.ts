@@ -22,7 +22,7 @@ import { openWalStore, type WalStoreOptions } from '../../node/log/wal-recovery.
 
 export interface NodeStoreOptions extends Pick<
   WalStoreOptions,
-  'clock' | 'random' | 'log' | 'frames' | 'segmentBytes' | 'took'
+  'clock' | 'random' | 'log' | 'frames' | 'segmentBytes' | 'took' | 'onFatal'
 > {
   /** Path of the node's data folder, which holds the LevelDB store and the write-ahead log. */
   readonly folder: string;

@@ -18,6 +18,7 @@ import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.j
 import { MEMORY_BYTES_MIN } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
 import { exposureProblem, exposureWarning } from '../../core/insecure-bind.js';
+import { InvariantViolation } from '../../core/invariants.js';
 import type { Log } from '../../ports/log.js';
 import { configured } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
@@ -74,7 +75,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
       secret,
       log,
       // Exit rather than acknowledge writes that cannot be stored. Earlier acknowledged writes are already durable.
-      onFatal: (error) => crash(log, 'The disk failed; the node is exiting', error),
+      onFatal: (error) => crash(log, `${causeOf(error)}; the node is exiting`, error),
       onDataLoss: (lossEvidence) => {
         log.warn({ doubt: lossEvidence }, 'A peer reports that this node has lost data; restarting to recover it');
         const again = assemble(systemRandom.hex64());
@@ -134,9 +135,17 @@ function fitToMemory(log: Log): void {
     );
 }
 
+function causeOf(fatal: Error): string {
+  return fatal instanceof InvariantViolation ? 'An internal check failed' : 'The disk failed';
+}
+
+/** Exits even if the log cannot be written, because a caller could catch that error and continue. */
 function crash(log: Log, message: string, error: unknown): never {
-  log.error({ error }, message);
-  process.exit(NODE_EXIT.crashed);
+  try {
+    log.error({ error }, message);
+  } finally {
+    process.exit(NODE_EXIT.crashed);
+  }
 }
 
 /** Resolves when standard input closes. The parent holds the pipe's other end, so this also detects a SIGKILL. */

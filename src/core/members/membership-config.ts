@@ -21,8 +21,12 @@ export interface VoterId {
   readonly log: string;
 }
 
+/** A node asserts the invariants that are named here on each configuration that it derives (config-invariants.ts). */
 export interface MembershipConfig {
-  /** Increases with every change; the highest epoch wins. Peer requests and replies are valid in one epoch only. */
+  /**
+   * Increases with every change (`epoch-never-decreases`), by one unless a loss is accepted (`epoch-advances-by-one`).
+   * The highest epoch wins. Peer requests and replies are valid in one epoch only.
+   */
   readonly epoch: number;
   /** The node that is recovering from possible data loss and cannot vote yet, if any. */
   readonly learner: VoterId | null;
@@ -30,7 +34,10 @@ export interface MembershipConfig {
   readonly logs: Readonly<{ [node: string]: string }>;
   /** In a cluster without zones, null until the first change to the nodes or the replication factor. */
   readonly layout: Layout | null;
-  /** Set once transactions are enabled, which excludes older releases (rule T13). Every transition keeps it. */
+  /**
+   * Set once transactions are enabled, which excludes older releases (rule T13). Every transition keeps it
+   * (`transactions-stay-enabled`).
+   */
   readonly transactions?: true | undefined;
 }
 

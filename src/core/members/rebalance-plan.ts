@@ -17,6 +17,10 @@ export interface Layout extends Membership {
   readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
   /** The target membership; null if no change is pending. */
   readonly goal: Membership | null;
+  /**
+   * The running step. It adds or removes at most one node and one replica (`step-changes-one-member`). The membership
+   * and the placement change only at the end of a step that was settling (`members-change-after-settling`).
+   */
   readonly move: Move | null;
 }
 

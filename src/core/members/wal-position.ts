@@ -1,3 +1,5 @@
+import type { Invariant } from '../invariants.js';
+
 /**
  * A position in a node's write-ahead log (docs/protocol.md rule 2). If a peer has seen a higher position than the node
  * finds on disk at startup, the node has lost promises and must not vote.
@@ -12,6 +14,11 @@ export interface WalPosition {
 /** A peer's write-ahead log position, with the random id (incarnation) of the peer process that reported it. */
 export interface ReportedWalPosition extends WalPosition {
   readonly incarnation: string;
+}
+
+/** Returns the invariant that replacing the recorded position of a peer would violate, if any. */
+export function peerPositionViolation(before: WalPosition | undefined, after: WalPosition): Invariant | undefined {
+  return before?.log === after.log && after.position < before.position ? 'peer-position-never-decreases' : undefined;
 }
 
 /** Compares the WAL found at startup with the position that `peer` last saw. Returns a message if data was lost. */

@@ -14,12 +14,24 @@ import {
 } from './ballot.js';
 import { sameState, type State } from './state.js';
 
+/** The node asserts the invariants that are named here whenever it replaces a record (record-invariants.ts). */
 export interface ReplicaRecord {
+  /** On a voter, it never decreases (`promised-never-decreases`), and bars lower accepts (`accept-keeps-promise`). */
   readonly promised: Ballot;
+  /**
+   * Never decreases while the record exists (`accepted-never-decreases`). A voter's first one is above the floor
+   * (`accept-exceeds-floor`).
+   */
   readonly accepted: Ballot;
-  /** Null if and only if nothing was accepted. */
+  /**
+   * Null if and only if nothing was accepted (`state-has-ballot`). On a voter, it changes only with `accepted`
+   * (`one-state-per-ballot`). A value or an intent is never purged (`purge-removes-only-tombstones`).
+   */
   readonly state: State | null;
-  /** An upper bound on the timestamps of all operations that this replica has ever accepted for the key. */
+  /**
+   * An upper bound on the timestamps of all operations that this replica has ever accepted for the key. On a voter, it
+   * never decreases (`max-op-time-never-decreases`).
+   */
   readonly maxOpTime: Micros;
 }
 

@@ -15,6 +15,11 @@ export interface StreamedRecord extends TransferredRecord {
   readonly key: string;
 }
 
+/** Whether a peer's record has both a state and a ballot, or neither. Any other record must be refused. */
+export function isWellFormedRecord({ accepted, state }: TransferredRecord): boolean {
+  return (state === null) === isNone(accepted);
+}
+
 /** The approximate encoded size of a record's ballot, version and timestamps. */
 const RECORD_OVERHEAD_BYTES = 128;
 

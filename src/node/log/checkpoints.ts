@@ -99,6 +99,7 @@ export class Checkpoints {
 
   /** Writes the journals, then the checkpoint entry that makes them valid. */
   #commit(checkpoint: Checkpoint, summary: JournalUpdate, done: Done): void {
+    this.#options.log.assertCheckpoint(checkpoint.position);
     const filter = this.#options.filter.takeUpdate();
     const entry = checkpointEntry({ ...checkpoint, filter: filter.extent, summary: summary.extent });
     this.flush(

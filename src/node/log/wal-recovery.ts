@@ -1,5 +1,6 @@
 /** Crash recovery: opens a node's write-ahead log (WAL) and replays the entries after the last checkpoint. */
 import { hashText } from '../../core/hash.js';
+import type { OnFatal } from '../../core/invariants.js';
 import { PayloadReader } from '../../core/log/payload.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { Clock } from '../../ports/clock.js';
@@ -33,6 +34,8 @@ export interface WalStoreOptions extends Pick<WalStoreDeps, 'took'> {
   readonly segmentBytes?: number | undefined;
   /** Called once the backing store is known to agree with the WAL, before anything is written. It can refuse the start. */
   readonly confirm?: Confirm | undefined;
+  /** Stops the node for a violated invariant. Without it, the violation is only thrown. */
+  readonly onFatal?: OnFatal | undefined;
 }
 
 /** Opens the store. If the WAL or backing store is corrupt or unreadable, passes an error and changes nothing. */
@@ -59,12 +62,12 @@ function recover(
   confirm: Confirm,
   done: (opened: WalStore | Error) => void,
 ): void {
-  const { store, disk, codec, segmentBytes } = options;
+  const { store, disk, codec } = options;
   const hasSegments = disk.segments.length > 0;
   let log: WriteAheadLog;
   let batches: LoggedBatch[];
   try {
-    const [opened, payloads] = WriteAheadLog.open(disk, checkpoint, segmentBytes);
+    const [opened, payloads] = WriteAheadLog.open(options, checkpoint);
     log = opened;
     batches = payloads.map((payload) => readBatch(new PayloadReader(payload), codec));
   } catch (error) {

@@ -1,4 +1,5 @@
 /** The segment files of the write-ahead log (WAL). A segment is reused once a checkpoint covers all its entries. */
+import { violated, type OnFatal } from '../../core/invariants.js';
 import { entriesIn, isTorn, isTruncated, sealEntry, contiguousEntriesAfter } from '../../core/log/entry.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 
@@ -27,27 +28,42 @@ export interface Checkpoint {
  */
 export type WalEnd = 'intact' | 'torn' | 'truncated';
 
+interface WalOptions {
+  readonly disk: WalDisk;
+  /** Default: {@link SEGMENT_BYTES}. */
+  readonly segmentBytes?: number | undefined;
+  /** Stops the node for a violated invariant. Without it, the violation is only thrown. */
+  readonly onFatal?: OnFatal | undefined;
+}
+
 export class WriteAheadLog {
   readonly id: string;
   readonly end: WalEnd;
   readonly #disk: WalDisk;
   readonly #segmentBytes: number;
+  readonly #onFatal: OnFatal;
   readonly #full: FullSegment[];
   #free: Segment[] = [];
   #current: Segment;
   #at: number;
   #durable: number;
+  /** The last position given to an entry. It is durable before the next one is given (`wal-appends-in-sequence`). */
+  #appended: number;
+  /** The last checkpoint. The next one lies between it and the durable position (`checkpoint-is-within-wal`). */
   #released = 0;
 
-  private constructor(disk: WalDisk, id: string, segmentBytes: number, held: FullSegment[], at: number, end: WalEnd) {
+  private constructor(options: WalOptions, id: string, held: FullSegment[], at: number, end: WalEnd) {
+    const { disk, segmentBytes = SEGMENT_BYTES, onFatal = () => undefined } = options;
     this.id = id;
     this.end = end;
     this.#disk = disk;
     this.#segmentBytes = segmentBytes;
+    this.#onFatal = onFatal;
     this.#full = held;
     const newest = held.pop();
     this.#current = newest?.segment ?? disk.add();
     this.#durable = newest?.last ?? 0;
+    this.#appended = this.#durable;
     this.#at = at;
   }
 
@@ -55,11 +71,8 @@ export class WriteAheadLog {
    * Opens the WAL and returns it with the payloads of the entries after the checkpoint. Throws if an acknowledged entry
    * is missing.
    */
-  static open(
-    disk: WalDisk,
-    { id, position }: Checkpoint,
-    segmentBytes = SEGMENT_BYTES,
-  ): [WriteAheadLog, Uint8Array[]] {
+  static open(options: WalOptions, { id, position }: Checkpoint): [WriteAheadLog, Uint8Array[]] {
+    const { disk, segmentBytes = SEGMENT_BYTES } = options;
     const found = disk.segments.map((segment) => {
       const bytes = segment.read();
       const entries = entriesIn(bytes, id, disk.checksum);
@@ -89,8 +102,8 @@ export class WriteAheadLog {
     const held = found.map(({ segment, last }) => ({ segment, last }));
     const wasTruncated = newest !== undefined && isTruncated(newest.bytes, end, id, last + 1);
     const ending = wasTruncated ? 'truncated' : wasTorn ? 'torn' : 'intact';
-    const log = new WriteAheadLog(disk, id, segmentBytes, held, end, ending);
-    log.release(position);
+    const log = new WriteAheadLog(options, id, held, end, ending);
+    log.#release(position);
     return [log, newer.map(({ payload }) => payload)];
   }
 
@@ -123,12 +136,15 @@ export class WriteAheadLog {
    * may be in flight.
    */
   append(entry: Uint8Array, done: (error: Error | null) => void): void {
+    const position = this.#durable + 1;
+    if (position !== this.#appended + 1)
+      violated(this.#onFatal, 'wal-appends-in-sequence', { position, appended: this.#appended });
+    this.#appended = position;
     if (this.#at >= this.#segmentBytes) {
       this.#full.push({ segment: this.#current, last: this.#durable });
       this.#current = this.#free.pop() ?? this.#disk.add();
       this.#at = 0;
     }
-    const position = this.#durable + 1;
     sealEntry(entry, this.id, position, this.#disk.checksum);
     this.#current.write(this.#at, entry, (error) => {
       if (error !== null) return done(error);
@@ -138,8 +154,19 @@ export class WriteAheadLog {
     });
   }
 
+  /** Stops the node unless a checkpoint may be taken at this position. */
+  assertCheckpoint(position: number): void {
+    if (position < this.#released || position > this.#durable)
+      violated(this.#onFatal, 'checkpoint-is-within-wal', { position, last: this.#released, durable: this.#durable });
+  }
+
   /** Frees the segments that end at or before `position`. Their changes must be synced in the backing store. */
   release(position: number): void {
+    this.assertCheckpoint(position);
+    this.#release(position);
+  }
+
+  #release(position: number): void {
     this.#released = position;
     while (this.#full.length > 0 && this.#full[0]!.last <= position) this.#free.push(this.#full.shift()!.segment);
   }

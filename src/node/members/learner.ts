@@ -7,6 +7,7 @@
 import { ANTI_ENTROPY_KEYS, ANTI_ENTROPY_CONCURRENCY, LINK_QUEUE_BYTES_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import {
+  isWellFormedRecord,
   mergeForCatchUp,
   mergeForCopy,
   mergeForLearner,
@@ -209,7 +210,8 @@ export class Learner {
   #store(key: string, record: TransferredRecord, rule: MergeRule, done: () => void): void {
     this.learnt += 1;
     this.#bytes += record.state?.size ?? 0;
-    this.#deps.context.replica.learn(key, (before, floor) => rule(before, record, floor), done);
+    const cause = rule === mergeForCatchUp ? 'vote' : 'learn';
+    this.#deps.context.replica.learn(cause, key, (before, floor) => rule(before, record, floor), done);
   }
 
   #learnOnce(task: SyncTask, done: (isComplete: boolean) => void): void {
@@ -313,7 +315,7 @@ export class Learner {
     if (until === 'given') return throttle.run(() => this.#handOff(peer, key, done));
     const settled = until === 'settled';
     requestFromPeer(context, peer, { kind: 'record', key, settled }, 'record', (reply) => {
-      if (reply === undefined) return done(false);
+      if (reply === undefined || !isWellFormedRecord(reply)) return done(false);
       const taken = (): void => done(true);
       if (until !== 'copied') return this.#store(key, reply, settled ? mergeForLearner : mergeForCatchUp, taken);
       this.#store(key, reply, this.#copyRule(task, key), () => throttle.received(transferBytes(key, reply), taken));

@@ -2,6 +2,7 @@
  * This node's durable copy of the membership configuration: which nodes vote and which store each key. A configuration
  * with a higher epoch replaces the current one (docs/protocol.md rule 18a).
  */
+import { violated, type OnFatal } from '../../core/invariants.js';
 import {
   hasStaleLearnerEntry,
   lostIn,
@@ -19,18 +20,26 @@ export interface LocalMembershipDeps {
   readonly heard: PeerWalPositions;
   /** Called when the current or planned placement of keys changes. */
   readonly onLayout: () => void;
+  readonly onFatal: OnFatal;
 }
 
 export class LocalMembership {
   readonly #deps: LocalMembershipDeps;
+  /** The configuration in effect. Its epoch never decreases (`epoch-never-decreases`). */
   #config: MembershipConfig;
   /** The newest configuration received. It takes effect once it is durable. */
   #newest: MembershipConfig;
+  /** The epoch last queued for the disk. It never decreases (`epoch-never-decreases`). */
+  #writtenEpoch: number;
+  /** Once the node may write, no later epoch than this takes effect (`epoch-is-durable-before-use`). */
+  #durableEpoch: number;
 
   constructor(deps: LocalMembershipDeps, config: MembershipConfig) {
     this.#deps = deps;
     this.#config = config;
     this.#newest = config;
+    this.#writtenEpoch = config.epoch;
+    this.#durableEpoch = config.epoch;
   }
 
   get now(): MembershipConfig {
@@ -83,7 +92,7 @@ export class LocalMembership {
     const { context, heard } = this.#deps;
     const use = (): void => {
       const isNew = config.epoch > this.#config.epoch;
-      if (isNew) this.#use(config);
+      if (isNew) this.#use(config, isWritten);
       done(isNew);
     };
     if (config.epoch > this.#newest.epoch) {
@@ -100,12 +109,20 @@ export class LocalMembership {
    * overwrites a newer one on disk.
    */
   write(): void {
-    this.#deps.context.replica.writeMetadata(membershipConfigEntry(this.#newest));
+    const { context, onFatal } = this.#deps;
+    const { epoch } = this.#newest;
+    if (epoch < this.#writtenEpoch) violated(onFatal, 'epoch-never-decreases', { epoch, written: this.#writtenEpoch });
+    this.#writtenEpoch = epoch;
+    context.replica.writeMetadata(membershipConfigEntry(this.#newest));
+    context.replica.whenWritten(() => void (this.#durableEpoch = epoch));
   }
 
-  #use(config: MembershipConfig): void {
-    const { context, ring, heard, onLayout } = this.#deps;
-    const { layout } = config;
+  #use(config: MembershipConfig, isWritten: boolean): void {
+    const { context, ring, heard, onLayout, onFatal } = this.#deps;
+    const { epoch, layout } = config;
+    if (epoch < this.#config.epoch) violated(onFatal, 'epoch-never-decreases', { epoch, inEffect: this.#config.epoch });
+    if (isWritten && epoch > this.#durableEpoch)
+      violated(onFatal, 'epoch-is-durable-before-use', { epoch, durable: this.#durableEpoch });
     const lost = lostIn(config);
     const lostBefore = lostIn(this.#config);
     const given = lost.filter((node) => !lostBefore.includes(node));

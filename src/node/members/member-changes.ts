@@ -3,6 +3,8 @@
  * or enable transactions (docs/protocol.md rules 18 and T13).
  */
 import type { ErrorDetails } from '../../core/errors.js';
+import type { OnFatal } from '../../core/invariants.js';
+import { assertConfigChange } from '../../core/members/config-invariants.js';
 import { usesZones, type Layout, type ConfigChange } from '../../core/members/rebalance-plan.js';
 import { hasMajoritiesWithout } from '../../core/members/data-loss-estimate.js';
 import {
@@ -24,6 +26,7 @@ interface MemberChangesDeps {
   readonly register: MembershipRegister;
   readonly context: CoordinatorContext;
   readonly wireVersion?: number | undefined;
+  readonly onFatal: OnFatal;
 }
 
 /** Upper bound of the random amount by which accepting data loss raises the membership epoch. */
@@ -102,11 +105,13 @@ export class MemberChanges {
    * alone and its peers adopt the result. A lost node that returns rejoins as a learner.
    */
   #acceptLoss(lost: readonly string[], done: (refused: RefusedChange | undefined) => void): void {
-    const { members, context } = this.#deps;
+    const { members, context, onFatal } = this.#deps;
     const reason = this.#acceptLossProblem(lost);
     if (reason !== undefined) return done({ code: 'INVALID_ARGUMENT', reason });
     const jump = 1 + (Number.parseInt(context.random.hex64().slice(0, 8), 16) % JUMP_MAX);
-    members.adopt(withoutLost(members.config, lost, members.voterId, jump), () => done(undefined));
+    const config = withoutLost(members.config, lost, members.voterId, jump);
+    assertConfigChange(onFatal, 'accept-loss', members.config, config);
+    members.adopt(config, () => done(undefined));
   }
 
   /** Returns the reason to reject an accept-loss request, or undefined if it is valid. */

@@ -1,6 +1,8 @@
 /** Changes the membership configuration by compare-and-set on a reserved key (docs/protocol.md rule 18). */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { ErrorDetails } from '../../core/errors.js';
+import type { OnFatal } from '../../core/invariants.js';
+import { assertConfigChange } from '../../core/members/config-invariants.js';
 import { MEMBERSHIP_KEY } from '../../core/ring.js';
 import type { MembershipConfig } from '../../core/members/membership-config.js';
 import { makeOperation, type Expectation } from '../../core/register/operation.js';
@@ -29,12 +31,19 @@ export class MembershipRegister {
   readonly #context: CoordinatorContext;
   readonly #execute: Kv['execute'];
   readonly #adopt: (config: MembershipConfig) => void;
+  readonly #onFatal: OnFatal;
 
   /** `execute` runs an internal request. `adopt` switches this node to a newer configuration. */
-  constructor(context: CoordinatorContext, execute: Kv['execute'], adopt: (config: MembershipConfig) => void) {
+  constructor(
+    context: CoordinatorContext,
+    execute: Kv['execute'],
+    adopt: (config: MembershipConfig) => void,
+    onFatal: OnFatal,
+  ) {
     this.#context = context;
     this.#execute = execute;
     this.#adopt = adopt;
+    this.#onFatal = onFatal;
   }
 
   /**
@@ -57,8 +66,9 @@ export class MembershipRegister {
       // The stored configuration is newer than this node's, and its writer may have crashed before announcing it. Adopt
       // it, or this node would keep requesting a change that no longer applies.
       if (next === undefined && config !== known) this.#adopt(config);
-      if (next === undefined || next === config) done(next);
-      else this.#write(next, reply.value === null ? 'absent' : reply.version, done);
+      if (next === undefined || next === config) return done(next);
+      assertConfigChange(this.#onFatal, 'compare-and-set', config, next);
+      this.#write(next, reply.value === null ? 'absent' : reply.version, done);
     });
   }
 

@@ -4,7 +4,7 @@
  */
 import { STREAM_PAGE_BYTES_MAX, STREAM_PAGE_KEYS_MAX } from '../../core/defaults.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
-import { transferBytes, type StreamedRecord } from '../../core/register/replica-catch-up.js';
+import { isWellFormedRecord, transferBytes, type StreamedRecord } from '../../core/register/replica-catch-up.js';
 import { DEPTH, DIGEST_WORDS } from '../../core/repair/merkle-tree.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import { forEachLimited } from '../repair/for-each-limited.js';
@@ -123,7 +123,7 @@ export class RangeStream {
     throttle.run(() => {
       const sentMs = context.clock.monotonicMs();
       requestFromPeer(context, peer, request, 'records', (page) => {
-        if (page === undefined) return done(undefined);
+        if (page?.records.every(isWellFormedRecord) !== true) return done(undefined);
         const bytes = page.records.reduce((sum, record) => sum + transferBytes(record.key, record), 0);
         this.#after = page.through;
         this.#scannedValues += page.scannedValues;

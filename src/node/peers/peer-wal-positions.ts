@@ -3,7 +3,8 @@
  * lost data (docs/protocol.md rule 2a). The positions are persisted with the next commit, because that commit may
  * depend on them.
  */
-import { dataLossEvidence, type ReportedWalPosition } from '../../core/members/wal-position.js';
+import { violated, type OnFatal } from '../../core/invariants.js';
+import { dataLossEvidence, peerPositionViolation, type ReportedWalPosition } from '../../core/members/wal-position.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import type { LinkEnd } from '../../ports/peers.js';
 
@@ -12,6 +13,8 @@ export const NO_EPOCH = 0;
 
 export class PeerWalPositions {
   readonly #self: string;
+  readonly #onFatal: OnFatal;
+  /** A peer's position never decreases while its WAL ID stays the same (`peer-position-never-decreases`). */
   readonly #logs: Map<string, ReportedWalPosition>;
   /** The ID of each peer's current process, which changes on every restart. */
   readonly #present = new Map<string, string>();
@@ -27,8 +30,9 @@ export class PeerWalPositions {
   #isWritten = true;
 
   /** `logs` holds the positions that were persisted before the restart. */
-  constructor(self: string, logs: Readonly<{ [node: string]: ReportedWalPosition }>) {
+  constructor(self: string, logs: Readonly<{ [node: string]: ReportedWalPosition }>, onFatal: OnFatal) {
     this.#self = self;
+    this.#onFatal = onFatal;
     this.#logs = new Map(Object.entries(logs));
   }
 
@@ -102,6 +106,9 @@ export class PeerWalPositions {
   }
 
   #record(node: string, log: ReportedWalPosition): void {
+    const before = this.#logs.get(node);
+    const invariant = peerPositionViolation(before, log);
+    if (invariant !== undefined) violated(this.#onFatal, invariant, { peer: node, before, after: log });
     this.#logs.set(node, log);
     this.#isWritten = false;
   }

@@ -275,7 +275,7 @@ export class MerkleIndex {
       if (this.#stopped || error !== null) return;
       const foreign = entries.filter(({ key }) => this.#isForeign(key));
       const drop = ({ key }: { readonly key: string }, done: () => void): void =>
-        context.replica.learn(key, (_, floor) => emptyRecord(floor), done);
+        context.replica.learn('drop', key, (_, floor) => emptyRecord(floor), done);
       forEachLimited(foreign, Infinity, drop, () => {
         if (!more) return void (this.#hasForeign &&= version !== this.#foreignVersion);
         const restMs = CLEANUP_PAUSE_FACTOR * (context.clock.monotonicMs() - beganMs);

@@ -3,15 +3,24 @@
  * that changes several times in a batch is written once.
  */
 import type { Clock } from '../../ports/clock.js';
+import { violated } from '../../core/invariants.js';
 import { buildsOn, compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import type { MetadataChange, Store, StoreBatch, StoreChange, StoreFrame, SummaryChange } from '../../ports/store.js';
+import type {
+  LoggedStore,
+  MetadataChange,
+  StoreBatch,
+  StoreChange,
+  StoreFrame,
+  SummaryChange,
+} from '../../ports/store.js';
 import type { RecordTable } from '../records/record-table.js';
 import type { CreatedKeys } from './created-keys.js';
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
 
 interface GroupCommitOptions {
-  readonly store: Store;
+  /** Its position advances before a commit is acknowledged (`commit-is-in-wal`). */
+  readonly store: LoggedStore;
   readonly created: CreatedKeys;
   /** Called with each batch once it is durable, before any reply that waits for it. */
   readonly onDurable?: (batch: StoreBatch) => void;
@@ -27,7 +36,7 @@ interface GroupCommitOptions {
   /** Returns the effect of the next commit on the record summary. */
   readonly summarize?: () => SummaryChange | undefined;
   readonly clock: Clock;
-  /** Called on disk failure. The node must stop, because it may only reply with durable data. */
+  /** Called on a disk failure or a violated invariant. The node must stop, because it may only reply with durable data. */
   readonly onFatal: (error: Error) => void;
 }
 
@@ -171,10 +180,13 @@ export class GroupCommit {
     this.#written = this.#waiting;
     this.#waiting = [];
     this.#writing = true;
-    const { created } = this.options;
+    const { created, store, onFatal } = this.options;
+    const { position } = store;
     const createdCount = created.count;
-    this.options.store.write(batch, (error) => {
+    store.write(batch, (error) => {
       if (error !== null) return this.#fail(error);
+      if (store.position <= position)
+        violated(onFatal, 'commit-is-in-wal', { before: position, after: store.position });
       created.durable = createdCount;
       this.options.onDurable?.(batch);
       this.#onWritten(number, count);

@@ -28,6 +28,8 @@ interface OwnerPathDeps {
   readonly registers: RecordLoader;
   readonly commit: GroupCommit;
   readonly ownerWriteCodec: OwnerWriteCodec;
+  /** Stops the node if replacing the record would violate an invariant. */
+  readonly assertVote: (key: string, before: ReplicaRecord, after: ReplicaRecord) => void;
   /** Called synchronously with each updated record. */
   readonly ownerWriteApplied: (step: RecordStep) => void;
 }
@@ -171,6 +173,7 @@ export class OwnerPath {
   }
 
   #replace(key: string, before: ReplicaRecord, after: ReplicaRecord, from: string, operation: Operation): NewRecord {
+    this.deps.assertVote(key, before, after);
     const change = newRecord(key, before, after);
     if (isLoggedInFrame(operation)) this.deps.commit.addFramed(change);
     else this.deps.commit.add(change);

@@ -12,6 +12,7 @@ import {
   type Micros,
   type ProcessId,
 } from '../../core/register/ballot.js';
+import { violated } from '../../core/invariants.js';
 import { lwwState } from '../../core/register/mutation.js';
 import type { Operation } from '../../core/register/operation.js';
 import { collect } from '../../core/repair/tombstone-gc.js';
@@ -35,12 +36,13 @@ import {
   type ReplicaRecord,
   type ReplicaContext,
 } from '../../core/register/register.js';
+import { floorViolation, recordViolation, type ChangeCause } from '../../core/register/record-invariants.js';
 import type { GetRequest } from '../../core/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { OwnerWriteCodec, RecordCodec } from '../../ports/codecs.js';
 import type { Random } from '../../ports/random.js';
-import type { MetadataChange, Store, StoreBatch } from '../../ports/store.js';
+import type { LoggedStore, MetadataChange, StoreBatch } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
 import { CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
@@ -63,7 +65,7 @@ const ROW_CACHE_BYTES_MAX = 64 * 1024 * 1024;
 interface ReplicaOptions {
   readonly self: ProcessId;
   readonly clock: Clock;
-  readonly store: Store;
+  readonly store: LoggedStore;
   readonly log: Log;
   readonly random: Random;
   readonly cacheBytesMax: number;
@@ -85,6 +87,7 @@ export class Replica {
   readonly #options: ReplicaOptions;
   readonly #registers: RecordLoader;
   readonly #commit: GroupCommit;
+  /** Never decreases (`floor-never-decreases`), and is at least every purged record (`floor-covers-purged-record`). */
   #floor: Ballot;
   #watcher!: RecordWatcher;
   /** Number of client reads and writes served in batches for other coordinators. */
@@ -119,7 +122,13 @@ export class Replica {
       summarize: () => this.#watcher.summarize?.(),
     });
     const ownerWriteApplied = (step: RecordStep): void => this.#watcher.ownerWriteApplied(step);
-    this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, ownerWriteApplied });
+    this.ownerPath = new OwnerPath({
+      ...options,
+      registers: this.#registers,
+      commit: this.#commit,
+      assertVote: (key, before, after) => this.#assertChange('vote', key, before, after),
+      ownerWriteApplied,
+    });
     this.#context = new Context(options.clock, () => this.#floor);
   }
 
@@ -170,9 +179,8 @@ export class Replica {
         done(false);
         return;
       }
-      this.#floor = maxBallot(this.#floor, floor);
-      this.#commit.addMetadata(floorEntry(this.#floor));
-      this.#change(key, entry, emptyRecord(this.#floor), this.#options.self.node);
+      this.#setFloor(maxBallot(this.#floor, floor));
+      this.#change('purge', key, entry, emptyRecord(this.#floor), this.#options.self.node);
       this.#commit.whenDurable(entry.commit, () => {
         done(true);
       });
@@ -190,13 +198,18 @@ export class Replica {
   }
 
   /**
-   * Replaces a record during catch-up or rebalancing, without the usual Paxos ballot checks. Calls `done` once the
-   * record is durable.
+   * Replaces a record during catch-up or rebalancing. `cause` selects the invariants that the change must keep. Calls
+   * `done` once the record is durable.
    */
-  learn(key: string, change: (record: ReplicaRecord, floor: Ballot) => ReplicaRecord, done: () => void): void {
+  learn(
+    cause: ChangeCause,
+    key: string,
+    change: (record: ReplicaRecord, floor: Ballot) => ReplicaRecord,
+    done: () => void,
+  ): void {
     this.#registers.load(key, (entry) => {
       const after = change(entry.record, this.#floor);
-      if (after !== entry.record) this.#change(key, entry, after, this.#options.self.node);
+      if (after !== entry.record) this.#change(cause, key, entry, after, this.#options.self.node);
       this.#commit.whenDurable(entry.commit, done);
     });
   }
@@ -210,7 +223,12 @@ export class Replica {
    * writes to keys whose tombstones the peer purged.
    */
   raiseFloor(floor: Ballot): void {
-    if (compareBallots(floor, this.#floor) <= 0) return;
+    if (compareBallots(floor, this.#floor) > 0) this.#setFloor(floor);
+  }
+
+  #setFloor(floor: Ballot): void {
+    const invariant = floorViolation(this.#floor, floor);
+    if (invariant !== undefined) violated(this.#options.onFatal, invariant, { before: this.#floor, after: floor });
     this.#floor = floor;
     this.#commit.addMetadata(floorEntry(floor));
   }
@@ -311,7 +329,7 @@ export class Replica {
     const { key, ballot, state, skewEvidence, base } = message;
     const result = accept(entry.record, ballot, state, this.#context, skewEvidence);
     if (result.kind === 'changed') {
-      this.#change(key, entry, result.record, from, base);
+      this.#change('vote', key, entry, result.record, from, base);
       return ACCEPTED;
     }
     if (result.kind === 'unchanged' || result.kind === 'nack') this.#watcher.reordered?.(message);
@@ -333,17 +351,32 @@ export class Replica {
     const before = atFloor(entry.record, this.#floor);
     const result = prepare(before, ballot, this.#context, skewEvidence);
     if (result.kind !== 'changed') return result;
-    this.#change(key, entry, result.record, from);
+    this.#change('vote', key, entry, result.record, from);
     const { accepted, state, maxOpTime } = before;
     const floor = state === null ? this.#floor : NO_BALLOT;
     return { kind: 'promised', accepted, state, maxOpTime, incarnation: this.#options.self.incarnation, floor };
   }
 
-  #change(key: string, entry: CachedRecord, after: ReplicaRecord, from: string, base?: Ballot): void {
+  #change(
+    cause: ChangeCause,
+    key: string,
+    entry: CachedRecord,
+    after: ReplicaRecord,
+    from: string,
+    base?: Ballot,
+  ): void {
     const before = entry.record;
+    this.#assertChange(cause, key, before, after);
     entry.record = after;
     entry.commit = this.#commit.add(newRecord(key, before, after));
     this.#watcher.changed({ key, before, after, from, base });
+  }
+
+  #assertChange(cause: ChangeCause, key: string, before: ReplicaRecord, after: ReplicaRecord): void {
+    const floor = this.#floor;
+    const invariant = recordViolation(cause, before, after, floor);
+    if (invariant !== undefined)
+      violated(this.#options.onFatal, invariant, { cause, key, before: factsOf(before), after: factsOf(after), floor });
   }
 
   #answer(entry: CachedRecord, reply: PeerReply, sink: ReplySink, token: number): void {
@@ -358,6 +391,11 @@ export class Replica {
     if (mayReportFloor) this.#commit.whenWritten(answer);
     else this.#commit.whenDurable(entry.commit, answer);
   }
+}
+
+/** Describes a record for the log, without its value. */
+function factsOf({ promised, accepted, state, maxOpTime }: ReplicaRecord): object {
+  return { promised, accepted, hasState: state !== null, maxOpTime };
 }
 
 /**

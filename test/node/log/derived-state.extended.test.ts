@@ -9,7 +9,7 @@ import { checkpointFrom, checkpointEntry } from '../../../src/node/log/checkpoin
 import { MerkleIndex } from '../../../src/node/repair/merkle-index.js';
 import { Replica } from '../../../src/node/replica/replica.js';
 import type { CoordinatorContext } from '../../../src/node/requests/coordinator-context.js';
-import type { MetadataChange, MetadataEntry, Store, StoreChange } from '../../../src/ports/store.js';
+import type { LoggedStore, MetadataChange, MetadataEntry, Store, StoreChange } from '../../../src/ports/store.js';
 import { ballotAt, promiseOnly, recordOf, tombstone } from '../../conformance/records.js';
 import { checkSavedSummary } from '../../sim/checkers/saved-summary.js';
 import { clockOf, MachineClock } from '../../sim/cluster/sim-clock.js';
@@ -22,6 +22,8 @@ const nothing = (): void => undefined;
 const log = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 const RING = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 });
 const self = { node: 'n1', incarnation: ballotAt(1).incarnation };
+/** The tests replace records in any order, which only this cause allows. */
+const UNCHECKED = 'drop';
 const keysOf = (prefix: string, length: number): string[] => Array.from({ length }, (_, at) => `${prefix}${at}`);
 
 function onFatal(error: Error): never {
@@ -57,7 +59,7 @@ class Machine {
     this.disk.crash();
     this.#host = { dead: false, paused: false, keep: nothing };
     const clock = clockOf(new MachineClock(this.#scheduler, 0), this.#host);
-    const store = this.until<Store>((done) => this.disk.open(this.#host, { clock, log, policy: 'PC/EC' }, done));
+    const store = this.until<LoggedStore>((done) => this.disk.open(this.#host, { clock, log, policy: 'PC/EC' }, done));
     checkSavedSummary(store, this.disk, () => ring);
     const replica = new Replica({
       self,
@@ -107,6 +109,7 @@ class Machine {
     this.until<null>((done) => {
       for (const key of keys)
         this.replica.learn(
+          UNCHECKED,
           key,
           () => record,
           () => --left === 0 && done(null),
@@ -124,6 +127,7 @@ class Machine {
   writeForever(): void {
     const records = [recordOf({}, ++this.#time), tombstone, promiseOnly, emptyRecord(NO_BALLOT)];
     this.replica.learn(
+      UNCHECKED,
       `k${this.random.below(40)}`,
       () => records[this.random.below(4)]!,
       () => this.writeForever(),

@@ -24,7 +24,7 @@ function open(files: Uint8Array[], position = 0): WriteAheadLog {
     checksum: (bytes) => crc32(bytes),
     close: () => undefined,
   };
-  return WriteAheadLog.open(disk, { id: ID, position }, SEGMENT_BYTES)[0];
+  return WriteAheadLog.open({ disk, segmentBytes: SEGMENT_BYTES }, { id: ID, position })[0];
 }
 
 /** Writes a WAL. With `isReused`, checkpoints keep up, so two segments are used alternately. */

@@ -64,7 +64,7 @@ class Bench {
       self: id,
       addresses: addressesOf(ids),
       transport,
-      heard: new PeerWalPositions(id, {}),
+      heard: new PeerWalPositions(id, {}, ignore),
       clock,
       log: { debug: ignore, info: ignore, error: ignore, warn: (_, message) => warnings.push(message) },
     });

@@ -9,8 +9,12 @@ const end = (incarnation: string, position: number, log = LOG) => ({
   log: { log, position },
 });
 
+function positionsOf(stored: ConstructorParameters<typeof PeerWalPositions>[1]): PeerWalPositions {
+  return new PeerWalPositions('n1', stored, () => undefined);
+}
+
 test('a restarted peer is checked against the WAL position that it last reported', (t) => {
-  const heard = new PeerWalPositions('n1', {});
+  const heard = positionsOf({});
   t.true(heard.met(end('1', 3)));
   heard.heard(process('1'), 9, 1);
   t.is(heard.lossEvidence(end('1', 3)), undefined, 'the WAL continues from the reported position');
@@ -21,7 +25,7 @@ test('a restarted peer is checked against the WAL position that it last reported
 });
 
 test('delayed frames from before a WAL replacement do not advance the new WAL position', (t) => {
-  const heard = new PeerWalPositions('n1', {});
+  const heard = positionsOf({});
   heard.met(end('1', 3));
   heard.replaced('n2', NEW_LOG, 2);
   heard.heard(process('1'), 13, 1);
@@ -30,7 +34,7 @@ test('delayed frames from before a WAL replacement do not advance the new WAL po
 });
 
 test('positions apply to the new WAL once the peer has sent a frame in the new epoch', (t) => {
-  const heard = new PeerWalPositions('n1', {});
+  const heard = positionsOf({});
   heard.met(end('1', 3));
   heard.replaced('n2', NEW_LOG, 2);
   heard.heard(process('1'), 9, 2);
@@ -40,7 +44,7 @@ test('positions apply to the new WAL once the peer has sent a frame in the new e
 });
 
 test('a peer process is fenced off once a later process of the same node connects', (t) => {
-  const heard = new PeerWalPositions('n1', {});
+  const heard = positionsOf({});
   heard.met(end('1', 3));
   heard.met(end('2', 3));
   t.false(heard.isPresent(process('1')));
@@ -49,16 +53,16 @@ test('a peer process is fenced off once a later process of the same node connect
 });
 
 test('changed peer WAL positions are persisted once, with the next commit', (t) => {
-  const heard = new PeerWalPositions('n1', {});
+  const heard = positionsOf({});
   t.is(heard.unwritten(), undefined);
   heard.met(end('1', 3));
   const logs = heard.unwritten()!;
   t.is(heard.unwritten(), undefined);
-  t.regex(new PeerWalPositions('n1', logs).lossEvidence(end('2', 2))!, /had seen entry 3/);
+  t.regex(positionsOf(logs).lossEvidence(end('2', 2))!, /had seen entry 3/);
 });
 
 test('a new WAL ID is persisted with its membership configuration before that takes effect', (t) => {
-  const heard = new PeerWalPositions('n1', {});
+  const heard = positionsOf({});
   heard.met(end('1', 9));
   heard.unwritten();
   heard.expect(new Map([['n2', NEW_LOG]]));
@@ -67,14 +71,14 @@ test('a new WAL ID is persisted with its membership configuration before that ta
     /last saw this node with a different disk/,
     'this process still uses the old configuration',
   );
-  const afterCrash = new PeerWalPositions('n1', heard.unwritten()!);
+  const afterCrash = positionsOf(heard.unwritten()!);
   t.is(afterCrash.lossEvidence(end('2', 8, NEW_LOG)), undefined);
   t.regex(afterCrash.lossEvidence(end('2', 9))!, /last saw this node with a different disk/);
 });
 
 test('a configuration that names an already known WAL keeps its recorded position', (t) => {
-  const heard = new PeerWalPositions('n1', {});
+  const heard = positionsOf({});
   heard.met(end('1', 9));
   heard.expect(new Map([['n2', LOG]]));
-  t.regex(new PeerWalPositions('n1', heard.unwritten()!).lossEvidence(end('2', 8))!, /had seen entry 9/);
+  t.regex(positionsOf(heard.unwritten()!).lossEvidence(end('2', 8))!, /had seen entry 9/);
 });

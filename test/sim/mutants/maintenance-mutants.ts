@@ -5,7 +5,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'tombstones purged without raising the ballot floor',
     file: 'node/replica/replica',
-    find: 'this.#floor = maxBallot(this.#floor, floor); this.#commit.addMetadata(floorEntry(this.#floor));',
+    find: 'this.#setFloor(maxBallot(this.#floor, floor));',
     by: '',
   },
   {
