@@ -2,6 +2,7 @@
  * Runs scenarios and seeds to detect a planted bug. This module is loaded with patched imports (see
  * planted-imports.ts).
  */
+import { describeError } from '../checkers/violation.js';
 import { drawPlan } from '../plan/draw-plan.js';
 import { checkBallotsAfterClockRollback, checkBallotsAcrossProcesses } from '../cluster/ballot-uniqueness.js';
 import { runPlan } from '../run-plan.js';
@@ -17,6 +18,8 @@ export interface Caught {
   readonly seeds: number;
   readonly seconds: number;
   readonly invariant: string | undefined;
+  /** The invariants for which a node stopped itself. */
+  readonly assertions: readonly string[];
 }
 
 export interface SearchLimits {
@@ -28,10 +31,12 @@ export interface SearchLimits {
 
 export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: SearchLimits): Caught {
   const isAsked = (scenario: string): boolean => only === undefined || only === scenario;
-  const directed = SCENARIOS.filter(({ name, text }) => isAsked(name) && fails(text)).map(({ name }) => name);
+  const failures = new Map<string, string | undefined>();
+  for (const { name, text } of SCENARIOS) if (isAsked(name)) failures.set(name, failureOf(text));
+  if (isAsked('enabling')) failures.set('enabling', enablingFailure());
+  const directed = [...failures.keys()].filter((name) => failures.get(name) !== undefined);
   if (isAsked('D10') && (checkBallotsAcrossProcesses() ?? checkBallotsAfterClockRollback()) !== undefined)
     directed.push('D10');
-  if (isAsked('enabling') && failsEnabling()) directed.push('enabling');
   // The time limit applies only to the random runs, because the scripted scenarios could use it up on a busy machine.
   const started = performance.now();
   const seconds = (): number => (performance.now() - started) / 1_000;
@@ -40,26 +45,34 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: S
     seeds += 1;
     const { violation } = runPlan(drawPlan(seeds));
     if (violation !== undefined) {
-      return { directed, seed: seeds, seeds, seconds: seconds(), invariant: violation.invariant };
+      const assertions = assertionsIn([...failures.values(), violation.message]);
+      return { directed, seed: seeds, seeds, seconds: seconds(), invariant: violation.invariant, assertions };
     }
   }
-  return { directed, seed: undefined, seeds, seconds: seconds(), invariant: undefined };
+  const assertions = assertionsIn([...failures.values()]);
+  return { directed, seed: undefined, seeds, seconds: seconds(), invariant: undefined, assertions };
 }
 
-/** Whether the scenario has an unexpected result or throws. */
-function fails(text: string): boolean {
+/** Reads the names from the failure reports, as an operator would from a log. */
+function assertionsIn(failures: readonly (string | undefined)[]): string[] {
+  return [...new Set(failures.flatMap((failure = '') => /The invariant (\S+) was violated/.exec(failure)?.[1] ?? []))];
+}
+
+/** Returns the scenario's unexpected result or exception, or undefined if it passes. */
+function failureOf(text: string): string | undefined {
   try {
-    return runScenario(text) !== expectedOf(text);
-  } catch {
-    return true;
+    const result = runScenario(text);
+    return result === expectedOf(text) ? undefined : result;
+  } catch (error) {
+    return describeError(error);
   }
 }
 
-function failsEnabling(): boolean {
+function enablingFailure(): string | undefined {
   try {
     for (const check of Object.values(ENABLING_CHECKS)) check(1);
-    return false;
-  } catch {
-    return true;
+    return undefined;
+  } catch (error) {
+    return describeError(error);
   }
 }

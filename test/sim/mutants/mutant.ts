@@ -15,6 +15,13 @@ export interface Mutant extends Patch {
   readonly and?: readonly Patch[];
 }
 
+const ASSERTIONS_REMOVED: Patch = { file: 'core/invariants', find: 'onFatal(violation); throw violation;', by: '' };
+
+/** Returns the same bug in a node that continues after a violated invariant, so that only the checkers can find it. */
+export function withoutAssertions(mutant: Mutant): Mutant {
+  return { ...mutant, name: `${mutant.name}, without assertions`, and: [...(mutant.and ?? []), ASSERTIONS_REMOVED] };
+}
+
 export function patchesOf(mutant: Mutant): readonly Patch[] {
   return [mutant, ...(mutant.and ?? [])];
 }

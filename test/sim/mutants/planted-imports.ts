@@ -2,8 +2,9 @@
  * Module loader hooks (`node:module`). Importing a URL that ends in `?planted=NAME` loads a separate copy of the module
  * with that bug applied. Only the patched modules and their importers are copied; all bugs share the other modules.
  */
+import { ASSERTION_MUTANTS } from './assertion-mutants.js';
 import { MUTANTS } from './mutants.js';
-import { patchesOf, plant } from './mutant.js';
+import { patchesOf, plant, withoutAssertions } from './mutant.js';
 import { importersFrom, withImporters } from './importers.js';
 
 interface Resolved {
@@ -14,11 +15,13 @@ interface Loaded {
   readonly source?: string | Uint8Array;
 }
 
+const PLANTABLE = [...MUTANTS, ...MUTANTS.map(withoutAssertions), ...ASSERTION_MUTANTS];
+
 const IMPORTERS = importersFrom(new URL('./detect-mutant.js', import.meta.url));
 
 /** The URLs of the modules that each bug needs its own copy of. */
 const COPIED = new Map(
-  MUTANTS.map((mutant) => {
+  PLANTABLE.map((mutant) => {
     const patched = patchesOf(mutant).map(({ file }) => new URL(`../../../src/${file}.js`, import.meta.url).href);
     return [mutant.name, withImporters(patched, IMPORTERS)];
   }),
@@ -49,7 +52,7 @@ export async function load<Context>(
   const loaded = await next(url, context);
   const [path = '', name] = url.split('?planted=');
   if (name === undefined || loaded.source === undefined) return loaded;
-  const mutant = MUTANTS.find((one) => one.name === decodeURIComponent(name));
+  const mutant = PLANTABLE.find((one) => one.name === decodeURIComponent(name));
   if (mutant === undefined && name !== '') throw new Error(`no planted bug is called ${name}`);
   const patches = mutant === undefined ? [] : patchesOf(mutant).filter(({ file }) => path.endsWith(`/src/${file}.js`));
   if (patches.length === 0) return loaded;

@@ -44,7 +44,7 @@ if (failing.length > 0)
 const chosen = MUTANTS.filter(({ name }) => name.includes(values.only));
 if (!values.json)
   print(
-    '| planted bug | directed scenarios | seeds until caught | seconds | violated invariant |\n|---|---|---|---|---|',
+    '| planted bug | directed scenarios | seeds until caught | seconds | violated invariant | assertions in the node |\n|---|---|---|---|---|---|',
   );
 let missed = 0;
 for (const mutant of chosen) {
@@ -56,8 +56,8 @@ for (const mutant of chosen) {
 if (!values.json) print(`\n${chosen.length - missed} of ${chosen.length} planted bugs were caught`);
 process.exitCode = missed === 0 ? 0 : 1;
 
-function row(name: string, { directed, seed, seeds, seconds, invariant }: Caught): string {
+function row(name: string, { directed, seed, seeds, seconds, invariant, assertions }: Caught): string {
   const bySeed = seed === undefined ? `not in ${seeds}` : String(seed);
   const verdict = directed.length === 0 && seed === undefined ? '**NOT CAUGHT**' : (invariant ?? '');
-  return `| ${name} | ${directed.join(', ')} | ${bySeed} | ${seconds.toFixed(1)} | ${verdict} |`;
+  return `| ${name} | ${directed.join(', ')} | ${bySeed} | ${seconds.toFixed(1)} | ${verdict} | ${assertions.join(', ')} |`;
 }
