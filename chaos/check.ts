@@ -1,4 +1,5 @@
 /** Runs all consistency checkers over a recorded history of client operations. */
+import { withReplaysBackdated } from './checkers/call.js';
 import { checkConvergence, type ReplicaDump } from './checkers/convergence.js';
 import { coverageProblem } from './checkers/coverage.js';
 import { checkDefiniteFailures } from './checkers/definite-failures.js';
@@ -16,7 +17,7 @@ import type { HistoryEvent } from './history.js';
 
 export type { Counterexample, Outcome, Verdict, Violation } from './checkers/verdict.js';
 import { checkSerializability } from './checkers/transactions/serializability.js';
-import { splitHistory } from './checkers/transactions/split-history.js';
+import { isolationEnds, splitHistory, type SplitHistory } from './checkers/transactions/split-history.js';
 
 export interface CheckOptions {
   /** The search states allowed for each key, or each group of keys that transactions connect. Default: 300,000. */
@@ -68,14 +69,15 @@ export function check(history: readonly HistoryEvent[], options: CheckOptions = 
   checkOptions('check', options, CHECK);
   const operations = pairOperations(history);
   const split = splitHistory(operations);
-  const { perKey, committed } = split;
+  const { committed } = split;
+  const perKey = withReplaysBackdated(split.perKey);
   const normalized = perKey.map(withoutWeakVersion);
   const verdicts = [
     checkLinearizability(
       normalized.filter(({ key }) => !committed.has(key)),
       { budget: options.budget },
     ),
-    ...(operations.some(isTransactional) ? [checkSerializability(split, options.budget)] : []),
+    ...(operations.some(isTransactional) ? [checkTransactions(history, operations, split, options.budget)] : []),
     checkReadYourWrites(perKey),
     checkMonotonicReads(perKey),
     checkLostWrites(normalized, { discarded: options.discarded }),
@@ -97,6 +99,22 @@ export function check(history: readonly HistoryEvent[], options: CheckOptions = 
     verdicts,
   };
   return undecidedIf(result, coverageProblem(operations, verdicts));
+}
+
+/** Checks the whole history, and each prefix in which transactions had more isolated keys. */
+function checkTransactions(
+  history: readonly HistoryEvent[],
+  operations: readonly Operation[],
+  split: SplitHistory,
+  budget: number | undefined,
+): Verdict {
+  const whole = checkSerializability(split, budget);
+  for (const end of whole.verdict === 'invalid' ? [] : isolationEnds(operations)) {
+    const prefix = history.toSorted((a, b) => a.time - b.time).slice(0, end);
+    const verdict = checkSerializability(splitHistory(pairOperations(prefix)), budget);
+    if (verdict.verdict === 'invalid') return verdict;
+  }
+  return whole;
 }
 
 /** Changes a `valid` verdict to `undecided` if `reason` is set. The reason says why the run proves nothing. */

@@ -9,7 +9,7 @@ import { isMutation } from './checkers/operation.js';
 /** The request fields that a history records when an operation starts. */
 export interface InvokeFields extends Pick<
   HistoryEvent,
-  'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final' | 'items' | 'retried'
+  'value' | 'by' | 'min' | 'max' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final' | 'items' | 'retried'
 > {
   /** The write inherits the expiry of the value that it replaces. */
   readonly keepExpiry?: boolean;
@@ -25,7 +25,7 @@ const ttlsOf = new WeakMap<HistoryEvent[], Map<string, number>>();
 
 /** An operation in flight. Call exactly one of its callbacks, once. */
 export interface PendingOperation {
-  readonly succeeded: (result: ReadResult | MutateResult) => void;
+  readonly succeeded: (result: ReadResult | MutateResult, fields?: Partial<HistoryEvent>) => void;
   /** For a transaction, whose result has no single value or version. */
   readonly succeededWith: (fields: Partial<HistoryEvent>) => void;
   readonly failed: (error: unknown, fields?: Partial<HistoryEvent>) => void;
@@ -91,7 +91,8 @@ export class HistoryWriter {
       this.events.push({ type, time: historyTimeMs(), ...call, ...fields });
     };
     return {
-      succeeded: (result) => end('ok', 'found' in result ? read(result) : written(result, this.session !== undefined)),
+      succeeded: (result, fields) =>
+        end('ok', { ...('found' in result ? read(result) : written(result, this.session !== undefined)), ...fields }),
       succeededWith: (fields) => end('ok', fields),
       failed: (error, fields) => end(isDefinite(error, kind) ? 'fail' : 'unknown', { ...refused(error), ...fields }),
     };
@@ -168,11 +169,13 @@ const codec = new MsgpackValueCodec();
 
 /**
  * Converts a value to the string stored in a history. Short strings stay unchanged; numbers, booleans and null are put
- * in parentheses; anything else is hashed.
+ * in parentheses, as are bytes that an increment can add to; anything else is hashed.
  */
 export function labelOf(value: unknown): string {
   if (typeof value === 'string' && value.length <= LABEL_LENGTH_MAX) return value;
   if (value === null || ['number', 'boolean', 'bigint'].includes(typeof value)) return `(${String(value)})`;
+  const digits = value instanceof Uint8Array && value.length <= LABEL_LENGTH_MAX ? String.fromCharCode(...value) : '';
+  if (/^-?\d+$/.test(digits)) return `(bytes ${digits})`;
   try {
     return `#${createHash('sha256').update(codec.encode(value).bytes).digest('hex').slice(0, 16)}`;
   } catch {

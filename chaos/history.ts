@@ -10,6 +10,14 @@
  *   as a read, and the optional `version` is the version that it found.
  * - `unknown`, or no completion: the operation may apply at any time, or never.
  *
+ * An increment is a `put` whose invocation has `by` instead of `value`, and whose `ok` event has the sum as its `value`:
+ *
+ *     {"type":"invoke","process":"c1","time":14,"key":"n","kind":"put","by":-2,"min":0}
+ *     {"type":"ok","process":"c1","time":15,"key":"n","kind":"put","value":"(8)","receipt":{"guarantee":"linearizable"}}
+ *
+ * On a key with increments, the integer 8 is spelled `(8)`, `8` or `(bytes 8)`. A `put` with neither `value` nor `by` is
+ * an increment by an unknown amount, as release 0.3.0 recorded it.
+ *
  * The kinds `commit`, `snapshot` and `resolve` are transactions. Their `key` is empty, and `items` lists their keys.
  *
  * A process has one operation in flight at a time, and may continue after `unknown`. `time` is in milliseconds on a
@@ -48,10 +56,15 @@ export interface HistoryEvent {
   readonly key: string;
   readonly kind: HistoryKind;
   /**
-   * The value written (on `invoke`) or read (on `ok`; null if absent). Values are only compared for equality, so a
-   * digest works if the whole history uses the same one.
+   * The value written (on `invoke`), read (on `ok`; null if absent) or returned by an increment. Values other than
+   * counters are only compared for equality, so a digest works if the whole history uses the same one.
    */
   readonly value?: string | null;
+  /** On the invocation of an increment: its amount. */
+  readonly by?: number;
+  /** On the invocation of an increment: the inclusive bounds of the sum. */
+  readonly min?: number;
+  readonly max?: number;
   /** On the invocation of a cas or delete: the expected version, or `absent`. */
   readonly expect?: string;
   /** The expected value, or null for absent. Replaces `expect` in a history without versions. */
@@ -66,7 +79,7 @@ export interface HistoryEvent {
   readonly writer?: string;
   /** On a successful mutation: whether the key already had a value. */
   readonly existed?: boolean;
-  /** On the invocation of a put, cas or create: the value's time to live. */
+  /** On the invocation of a put, cas or create: the value's time to live. An increment sets it only on creation. */
   readonly ttlMs?: number;
   /** Operations with the same session name are checked for read-your-writes and monotonic reads. */
   readonly session?: string;
@@ -99,6 +112,7 @@ const TEXT: Field = [isText, 'a string'];
 const TEXT_OR_NULL: Field = [isTextOrNull, 'a string or null'];
 const FLAG: Field = [isFlag, 'true or false'];
 const AMOUNT: Field = [isAmount, 'a number, 0 or greater'];
+const INTEGER: Field = [Number.isSafeInteger, 'a whole number'];
 const OBJECT: Field = [(value) => typeof value === 'object' && value !== null && !Array.isArray(value), 'an object'];
 const NAMES: Field = [isNames, 'a list of names'];
 
@@ -112,6 +126,9 @@ const EVENT_FIELDS: { readonly [F in keyof Required<HistoryEvent>]: Field } = {
   value: TEXT_OR_NULL,
   expect: TEXT,
   expectValue: TEXT_OR_NULL,
+  by: INTEGER,
+  min: INTEGER,
+  max: INTEGER,
   op: TEXT,
   named: FLAG,
   version: TEXT,
@@ -228,12 +245,18 @@ function parseLine(line: string): HistoryEvent | string {
 function eventProblem(event: { readonly [field: string]: unknown }): string | undefined {
   const missing = REQUIRED.find((field) => event[field] === undefined);
   if (missing !== undefined) return `"${missing}" is missing`;
-  const problem = fieldsProblem(event, EVENT_FIELDS, '') ?? itemsProblem(event);
+  const problem = fieldsProblem(event, EVENT_FIELDS, '') ?? itemsProblem(event) ?? incrementProblem(event);
   if (problem !== undefined) return problem;
   const { receipt } = event as { receipt?: { [field: string]: unknown } };
   if (receipt === undefined) return undefined;
   if (receipt['guarantee'] === undefined) return '"receipt.guarantee" is missing';
   return fieldsProblem(receipt, RECEIPT_FIELDS, 'receipt.');
+}
+
+function incrementProblem({ type, kind, by, min, max, value }: Partial<HistoryEvent>): string | undefined {
+  if (by === undefined) return (min ?? max) === undefined ? undefined : '"min" and "max" need "by"';
+  if (kind !== 'put') return 'only a put can have "by"';
+  return type === 'invoke' && value !== undefined ? 'an increment has its "value" on the "ok" event' : undefined;
 }
 
 function itemsProblem({ type, kind, items }: Partial<HistoryEvent>): string | undefined {

@@ -32,7 +32,7 @@ const callersOf = new WeakMap<HistoryEvent[], number>();
 /**
  * Returns a client that records every value it reads or writes: single calls, batches, updates, locks, scans, pages,
  * transactions, watches, sessions, collections and the near cache. Write distinct values, so that a checker can tell
- * writes apart. An increment is recorded as a put with a version and no value.
+ * writes apart. An increment is recorded with its amount, its bounds and its sum.
  *
  * @throws INVALID_ARGUMENT if an option is unknown.
  * @example

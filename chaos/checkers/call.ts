@@ -2,7 +2,7 @@
  * Converts one key's operations into calls for the linearizability search. A required call must appear in the order
  * that the search finds; an optional call, such as a timed-out write, may be left out.
  */
-import { groupBy, isFailedCondition, isLinearizable, isMutation, type Operation } from './operation.js';
+import { groupBy, isFailedCondition, isLinearizable, isMutation, mayHaveApplied, type Operation } from './operation.js';
 
 export interface Call {
   readonly operation: Operation;
@@ -29,8 +29,20 @@ export function callsOf(operations: readonly Operation[]): Call[] {
 }
 
 /** Groups attempts by operation id and payload. Reusing an id with another payload is a separate call (OP_MISMATCH). */
-function attemptName({ op, kind, value, expect, expectValue }: Operation): string {
-  return JSON.stringify([op, kind, value, expect, expectValue]);
+export function attemptName({ op, kind, value, expect, expectValue, by, min, max }: Operation): string {
+  return JSON.stringify([op, kind, by === undefined ? value : [by, min, max], expect, expectValue]);
+}
+
+/** Makes each replay start with the first attempt that may have applied, because it reports that attempt's effect. */
+export function withReplaysBackdated(operations: readonly Operation[]): Operation[] {
+  const starts = new Map<string, number>();
+  return operations.map((one) => {
+    if (one.op === undefined || !mayHaveApplied(one)) return one;
+    const name = attemptName(one) + one.key;
+    const start = starts.get(name);
+    if (start === undefined) starts.set(name, one.start);
+    return start === undefined ? one : { ...one, start };
+  });
 }
 
 function merge(group: readonly Operation[]): Call {

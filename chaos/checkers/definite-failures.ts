@@ -4,19 +4,23 @@
  * One exception: after CONDITION_FAILED, an `eventual` read may return an earlier attempt of the same operation from a
  * replica that accepted it alone and has not yet learned the majority's decision.
  */
-import { describe, isMutation, mayHaveComputed, type Operation } from './operation.js';
+import { ComputedValues } from './computed-values.js';
+import { describe, isMutation, type Operation } from './operation.js';
 import { verdictByKey, type Verdict } from './verdict.js';
 
 export function checkDefiniteFailures(operations: readonly Operation[]): Verdict {
   return verdictByKey('definite-failures', operations, (ofKey) => {
     const failed = ofKey.filter((one) => isMutation(one) && one.outcome === 'fail');
     const reads = ofKey.filter((one) => one.kind === 'get' && one.outcome === 'ok');
+    const computed = new ComputedValues(ofKey);
     const violations = failed.flatMap((one) => {
       const read = reads.find(
         (shown) =>
-          shows(shown, one) && (shown.writer !== undefined || !ofKey.some((other) => mayHaveComputed(other, shown))),
+          shows(shown, one) &&
+          !ofKey.some((other) => other.start < shown.end && mayExplain(other, one)) &&
+          (shown.writer !== undefined || !computed.claim(shown)),
       );
-      if (read === undefined || ofKey.some((other) => other !== one && mayExplain(other, one))) return [];
+      if (read === undefined) return [];
       const explanation = `${describe(read)} returned a write that definitely failed: ${describe(one)}`;
       return [{ explanation, operations: [one, read] }];
     });

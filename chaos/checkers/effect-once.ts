@@ -1,6 +1,8 @@
 /**
  * Checks that each operation applies at most once: its id has one version, and an overwritten value never reappears.
  */
+import { attemptName } from './call.js';
+import { ComputedValues } from './computed-values.js';
 import {
   describe,
   groupBy,
@@ -8,7 +10,6 @@ import {
   isFailedCondition,
   isLinearizable,
   isMutation,
-  mayHaveComputed,
   type Operation,
 } from './operation.js';
 import { verdictByKey, type Finding, type Verdict } from './verdict.js';
@@ -16,7 +17,19 @@ import { verdictByKey, type Finding, type Verdict } from './verdict.js';
 export function checkEffectOnce(operations: readonly Operation[]): Verdict {
   return verdictByKey('effect-once', operations, (ofKey) => {
     const answered = ofKey.filter((one) => one.outcome === 'ok' || isFailedCondition(one));
-    return { checked: answered.length, violations: [...severalEffects(answered), ...resurrectedValues(ofKey)] };
+    const violations = [...severalEffects(answered), ...severalSums(answered), ...resurrectedValues(ofKey)];
+    return { checked: answered.length, violations };
+  });
+}
+
+/** Finds increments whose replay returned another sum. A replay with a weaker receipt has no version to compare. */
+function severalSums(answered: readonly Operation[]): Finding['violations'] {
+  const named = answered.filter(({ by, op, value }) => by !== undefined && op !== undefined && value !== undefined);
+  return [...groupBy(named, attemptName).values()].flatMap(([first, ...replays]) => {
+    const other = replays.find(({ value }) => value !== first!.value);
+    if (other === undefined) return [];
+    const explanation = `operation ${other.op} returned two sums: ${describe(first!)}; ${describe(other)}`;
+    return [{ explanation, operations: [first!, other] }];
   });
 }
 
@@ -53,6 +66,7 @@ function resurrectedValues(ofKey: readonly Operation[]): Finding['violations'] {
     (one) => one.kind === 'get' && one.outcome === 'ok' && isLinearizable(one) && typeof one.value === 'string',
   );
   const written = writersOf(ofKey);
+  const computed = new ComputedValues(ofKey);
   const firstSeen = new Map<string, Operation>();
   for (const one of [...reads, ...overwrites].sort((a, b) => a.end - b.end)) {
     if (typeof one.value === 'string' && !firstSeen.has(one.value)) firstSeen.set(one.value, one);
@@ -61,7 +75,7 @@ function resurrectedValues(ofKey: readonly Operation[]): Finding['violations'] {
     const first = firstSeen.get(read.value!)!;
     if (written.get(read.value!) !== 1) return [];
     const between = overwrites.find((one) => one.value !== read.value && first.end < one.start && one.end < read.start);
-    if (between === undefined || ofKey.some((one) => mayHaveComputed(one, read))) return [];
+    if (between === undefined || computed.claim(read)) return [];
     const explanation = `${describe(read)}: the value was overwritten by ${describe(between)} and came back`;
     return [{ explanation, operations: [first, between, read] }];
   });

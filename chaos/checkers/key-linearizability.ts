@@ -9,6 +9,9 @@ import { zonesOf } from './version-zones.js';
 /** The register's state before the first call. */
 export type Before = 'absent' | 'any value';
 
+/** The most increments that {@link withUnitIncrements} creates. */
+const UNITS_MAX = 5_000;
+
 /**
  * Searches for a linearization of the calls, and returns `undecided` after `budget` search states. If `before` is `any
  * value`, the key's initial value may come from a write with an uncertain outcome that started before time `from`.
@@ -19,6 +22,35 @@ export function explain(
   before: Before,
   budget: number,
   from = -Infinity,
+): SearchResult {
+  const relaxed = withUnitIncrements(calls);
+  const refutation = relaxed && search(relaxed, facts, before, budget, from);
+  return refutation?.outcome === 'invalid' ? refutation : search(calls, facts, before, budget, from);
+}
+
+/**
+ * Splits each unanswered increment into increments by 1 or -1 without bounds, which explain everything that it does.
+ * Refuting the result is much faster, because the search need not try each combination of amounts for each gap.
+ * Returns undefined if that would gain nothing.
+ */
+function withUnitIncrements(calls: readonly Call[]): Call[] | undefined {
+  const isSplit = ({ operation: { by, outcome } }: Call): boolean => by !== undefined && outcome === 'unknown';
+  const amounts = calls.filter(isSplit).map(({ operation }) => Math.abs(operation.by!));
+  if (new Set(amounts).size < 2 || amounts.reduce((sum, by) => sum + by) > UNITS_MAX) return undefined;
+  return calls.flatMap((call) => {
+    if (!isSplit(call)) return [call];
+    const by = call.operation.by!;
+    const unit = { ...call, operation: { ...call.operation, by: Math.sign(by), min: undefined, max: undefined } };
+    return Array.from({ length: Math.max(1, Math.abs(by)) }, () => unit);
+  });
+}
+
+function search(
+  calls: readonly Call[],
+  facts: VersionFacts,
+  before: Before,
+  budget: number,
+  from: number,
 ): SearchResult {
   let visited = 0;
   let outcome: SearchResult['outcome'] = 'invalid';

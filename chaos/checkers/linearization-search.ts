@@ -9,10 +9,12 @@
  * - An optional call is applied only if the next call depends on it.
  * - The order that versions suggest is tried first (version-zones.ts).
  */
-import { READ_ONLY, type Pool, type RegisterModel, type Step } from './register-model.js';
-import type { Precondition } from './register-states.js';
+import { firstIndexWhere } from './binary-search.js';
+import { counterChoices } from './counter-choices.js';
+import { READ_ONLY, registerAfter, satisfies, type Pool, type RegisterModel, type Step } from './register-model.js';
+import type { Precondition, Register } from './register-states.js';
 import type { Outcome } from './verdict.js';
-import { OptionalCallIndex, type PoolChoice } from './optional-call-index.js';
+import { OptionalCallIndex } from './optional-call-index.js';
 
 export interface SearchResult {
   readonly outcome: Outcome;
@@ -23,21 +25,22 @@ export interface SearchResult {
 /** Makes the search budget limit memory too: storing this many counters costs as much as visiting one search state. */
 const COUNTS_OF_ONE_CONFIGURATION = 256;
 
-type Choice =
-  | { readonly step: number; readonly order: number }
-  | (PoolChoice & { readonly step: undefined; readonly order: number });
+/** Sorts after every position in a history. */
+const AFTER_ALL_CALLS = 2 ** 32;
+
+type Choice = { readonly order: number; readonly next: Register } & (
+  | { readonly step: number }
+  | { readonly step: undefined; readonly pool: number }
+);
 
 interface Frame {
   readonly mark: number;
-  readonly state: number;
-  readonly before: number;
+  readonly held: Register;
+  readonly before: Register | undefined;
   readonly ended: number;
   readonly choices: readonly Choice[];
   next: number;
 }
-
-/** Sentinel for `#before`, meaning that no earlier register state is saved. */
-const NOTHING = -1;
 
 /**
  * Searches for a linearization, trying register states with the lowest `order` value first. Returns `undecided` after
@@ -83,11 +86,9 @@ class LinearizationSearch {
   readonly #frames: Frame[] = [];
   /** Undo log for backtracking. An entry is an index into `model.steps`, or `-1 - index` for one into `model.pools`. */
   readonly #trail: number[] = [];
-  #state: number;
-  /**
-   * If the last linearized call was a write with an uncertain outcome, the register state before it; otherwise NOTHING.
-   */
-  #before = NOTHING;
+  #held: Register;
+  /** If the last linearized call was a write with an uncertain outcome, the register before it. */
+  #before: Register | undefined;
   /** Index in `#byEnd` of the first call that is not yet linearized. */
   #ended = 0;
   #remaining: number;
@@ -102,7 +103,11 @@ class LinearizationSearch {
     this.#wanted = new OptionalCallIndex(model);
     this.#count = count;
     this.#remaining = count;
-    this.#state = initial;
+    this.#held = {
+      state: initial,
+      value: table.valueOf(initial),
+      expires: table.hasExpiry && !table.isAbsent(initial),
+    };
     this.#next = Int32Array.from({ length: count + 1 }, (_, i) => (i === count ? 0 : i + 1));
     this.#previous = Int32Array.from({ length: count + 1 }, (_, i) => (i === 0 ? count : i - 1));
     this.#done = new Uint8Array(count);
@@ -147,26 +152,15 @@ class LinearizationSearch {
       reached = horizon;
       for (let i = this.#next[this.#count]!; i !== this.#count && steps[i]!.call.start < horizon; i = this.#next[i]!) {
         const { need, target } = steps[i]!;
-        if (target !== READ_ONLY || !this.#satisfied(need, this.#state)) continue;
+        if (target !== READ_ONLY || !this.#satisfied(need)) continue;
         this.#take(i);
-        this.#before = NOTHING;
+        this.#before = undefined;
       }
     }
   }
 
-  #satisfied({ test, state }: Precondition, held: number): boolean {
-    switch (test) {
-      case 'any':
-        return true;
-      case 'is':
-        return held === state;
-      case 'not':
-        return held !== state;
-      case 'absent':
-        return this.model.table.isAbsent(held);
-      case 'present':
-        return !this.model.table.isAbsent(held);
-    }
+  #satisfied(need: Precondition, held = this.#held): boolean {
+    return satisfies(this.model.table, held, need);
   }
 
   #take(step: number): void {
@@ -195,14 +189,14 @@ class LinearizationSearch {
       if (need.test === 'is') this.#demand[need.state]! += 1;
       this.#remaining += 1;
     }
-    this.#state = frame.state;
+    this.#held = frame.held;
     this.#before = frame.before;
     this.#ended = frame.ended;
   }
 
   #isNew(open: readonly number[]): boolean {
     // Build the key for the visited set. The calls that could come next determine which calls are already linearized.
-    const name = `${this.#ended} ${this.#state} ${this.#before} ${open.join(' ')}`;
+    const name = `${this.#ended} ${this.#nameOf(this.#held)} ${this.#nameOf(this.#before)} ${open.join(' ')}`;
     const used = this.#counted.map((pool) => this.#used[pool]!);
     const visits = this.#visited.get(name);
     if (visits?.some((before) => before.every((count, i) => count <= used[i]!)) === true) return false;
@@ -210,6 +204,10 @@ class LinearizationSearch {
     else visits.push(used);
     this.#visits += this.#weight;
     return true;
+  }
+
+  #nameOf(register: Register | undefined): string | number | undefined {
+    return this.model.table.hasIncrements ? JSON.stringify(register) : register?.state;
   }
 
   /** Returns the calls that can be linearized next, sorted by start. */
@@ -223,14 +221,14 @@ class LinearizationSearch {
   }
 
   #pushFrame(open: readonly number[]): void {
-    const waiting = open
-      .map((step) => this.model.steps[step]!)
-      .filter(({ need }) => !this.#satisfied(need, this.#state));
-    const choices: Choice[] = [...this.#stepChoices(open, waiting), ...this.#poolChoices(waiting)];
+    const steps = open.map((step) => this.model.steps[step]!);
+    const waiting = steps.filter(({ need }) => !this.#satisfied(need));
+    const optional = this.model.table.hasIncrements ? this.#counterChoices(steps) : this.#poolChoices(waiting);
+    const choices: Choice[] = [...this.#stepChoices(open, waiting), ...optional];
     choices.sort((a, b) => a.order - b.order);
     this.#frames.push({
       mark: this.#trail.length,
-      state: this.#state,
+      held: this.#held,
       before: this.#before,
       ended: this.#ended,
       choices,
@@ -240,9 +238,10 @@ class LinearizationSearch {
 
   /**
    * Returns false if the search has just applied an uncertain write needlessly, because `need` already held before it.
+   * An increment always depends on the write before it.
    */
   #uses(need: Precondition): boolean {
-    return this.#before === NOTHING || !this.#satisfied(need, this.#before);
+    return this.#before === undefined || need.increment !== undefined || !this.#satisfied(need, this.#before);
   }
 
   /**
@@ -250,23 +249,26 @@ class LinearizationSearch {
    * rewritten.
    */
   #mayLeave(need: Precondition, binding: boolean): boolean {
-    if (!this.#unique[this.#state]) return true;
-    const own = binding && need.test === 'is' && need.state === this.#state ? 1 : 0;
-    return this.#demand[this.#state] === own;
+    const { state } = this.#held;
+    if (!this.#unique[state]) return true;
+    const own = binding && need.test === 'is' && need.state === state ? 1 : 0;
+    return this.#demand[state] === own;
+  }
+
+  /** Returns whether an uncertain write may produce `target` now. A state that can occur only once must not return. */
+  #mayApply(pool: number, target: number): boolean {
+    const { need } = this.model.pools[pool]!;
+    const hasOccurred = this.#unique[target]! && this.model.table.demand[target]! > 0 && this.#demand[target] === 0;
+    return !hasOccurred && this.#mayLeave(need, false) && this.#uses(need);
   }
 
   #stepChoices(open: readonly number[], waiting: readonly Step[]): Choice[] {
     const choices: Choice[] = [];
     for (const step of open) {
-      const { call, need, target } = this.model.steps[step]!;
-      if (
-        target === READ_ONLY ||
-        !this.#satisfied(need, this.#state) ||
-        !this.#mayLeave(need, true) ||
-        !this.#uses(need)
-      )
-        continue;
-      choices.push({ step, order: Math.min(this.#sortKeyOf(target, waiting), call.end) });
+      const { call, need, target, write } = this.model.steps[step]!;
+      if (target === READ_ONLY || !this.#satisfied(need) || !this.#mayLeave(need, true) || !this.#uses(need)) continue;
+      const next = registerAfter(this.model.table, this.#held, write, target);
+      if (next !== undefined) choices.push({ step, next, order: Math.min(this.#sortKeyOf(target, waiting), call.end) });
     }
     return choices;
   }
@@ -277,7 +279,8 @@ class LinearizationSearch {
    */
   #sortKeyOf(target: number, waiting: readonly Step[]): number {
     if (this.order[target]! < Infinity) return this.order[target]!;
-    return Math.min(...waiting.map(({ need, call }) => (this.#satisfied(need, target) ? call.end : Infinity)));
+    const written = { state: target, value: this.model.table.valueOf(target) };
+    return Math.min(...waiting.map(({ need, call }) => (this.#satisfied(need, written) ? call.end : Infinity)));
   }
 
   #poolChoices(waiting: readonly Step[]): Choice[] {
@@ -286,11 +289,38 @@ class LinearizationSearch {
     const needs = waiting.map(({ need }) => need);
     return this.#wanted
       .choices(needs, {
-        satisfied: (need) => this.#satisfied(need, this.#state),
+        satisfied: (need) => this.#satisfied(need),
         usable: (pool) => (pools[pool]!.starts[this.#used[pool]!] ?? Infinity) < horizon,
       })
-      .filter(({ pool }) => this.#mayLeave(pools[pool]!.need, false) && this.#uses(pools[pool]!.need))
-      .map((choice) => ({ ...choice, step: undefined, order: this.#sortKeyOf(choice.target, waiting) }));
+      .filter(({ pool, target }) => this.#mayApply(pool, target))
+      .map(({ pool, target }) => ({
+        pool,
+        step: undefined,
+        next: { state: target },
+        order: this.#sortKeyOf(target, waiting),
+      }));
+  }
+
+  /** A write that no call observed is tried last, and the one that comes nearest to a needed value first. */
+  #counterChoices(open: readonly Step[]): Choice[] {
+    const { pools, table } = this.model;
+    const horizon = this.#horizon();
+    // An increment that can run now may still need an earlier write, to inherit its TTL.
+    const needs = open
+      .map(({ need }) => need)
+      .filter((need) => !this.#satisfied(need) || (table.hasExpiry && need.increment !== undefined));
+    if (needs.length === 0) return [];
+    const unused = pools.map(
+      ({ starts }, pool) => firstIndexWhere(starts.length, (at) => starts[at]! >= horizon) - this.#used[pool]!,
+    );
+    return counterChoices(this.model, this.#held, needs, unused)
+      .filter(({ pool, next }) => this.#mayApply(pool, next.state))
+      .map(({ pool, next, distance }) => ({
+        pool,
+        step: undefined,
+        next,
+        order: Math.min(this.order[next.state]!, AFTER_ALL_CALLS + distance),
+      }));
   }
 
   /** Backtracks to the latest frame with an untried choice and applies it. Returns false if none is left. */
@@ -306,13 +336,12 @@ class LinearizationSearch {
       if (choice.step === undefined) {
         this.#used[choice.pool]! += 1;
         this.#trail.push(-1 - choice.pool);
-        this.#before = this.#state;
-        this.#state = choice.target;
+        this.#before = this.#held;
       } else {
         this.#take(choice.step);
-        this.#before = NOTHING;
-        this.#state = this.model.steps[choice.step]!.target;
+        this.#before = undefined;
       }
+      this.#held = choice.next;
       return true;
     }
     return false;

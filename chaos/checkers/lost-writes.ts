@@ -6,6 +6,8 @@
  * last-writer-wins order is not visible in a history, and non-final reads need not see it (docs/protocol.md rule 12).
  * It must not disappear without being superseded.
  */
+import { ComputedValues } from './computed-values.js';
+import type { Value } from './increments.js';
 import {
   describe,
   isAcknowledged,
@@ -36,7 +38,8 @@ export function checkLostWrites(
     const finals = ofKey.filter(
       (one) => one.kind === 'get' && one.outcome === 'ok' && one.start > lastEnd && (one.final || isLinearizable(one)),
     );
-    const violations = finals.flatMap((read) => lostBefore(read, ofKey, acknowledged));
+    const computed = new ComputedValues(ofKey);
+    const violations = finals.flatMap((read) => lostBefore(read, ofKey, acknowledged, computed));
     return { checked: finals.length === 0 ? 0 : acknowledged.length, violations: violations.slice(0, 1) };
   });
 }
@@ -60,21 +63,38 @@ function lostBefore(
   read: Operation,
   ofKey: readonly Operation[],
   lasting: readonly Operation[],
+  computed: ComputedValues,
 ): Finding['violations'] {
   const acknowledged = lasting.filter((one) => one.receipt?.superseded !== true && (read.final || isLinearizable(one)));
-  const left = ofKey.filter((one) => mayHaveApplied(one) && one.start < read.end && mayShow(one, read));
+  const writes = ofKey.filter((one) => mayHaveApplied(one) && one.start < read.end);
+  const left = writes.filter((one) => mayShow(one, read));
   const writers = left.filter((one) => !isMadeObsolete(one, acknowledged));
   if (writers.length > 0 || acknowledged.length === 0) return [];
+  const isVersionTaken = read.version !== undefined && left.some(({ version }) => version === read.version);
+  if (!isVersionTaken && computed.claim(read, lastValues(writes, acknowledged))) return [];
   const lost = acknowledged.filter((one) => left.every((writer) => isMadeObsolete(writer, [one])));
   const blamed = lost.length > 0 ? lost : acknowledged;
   const explanation = `the final read, ${describe(read)}, shows that ${blamed.length} acknowledged ${blamed.length === 1 ? 'write is' : 'writes are'} lost; the latest is ${describe(blamed.at(-1)!)}`;
   return [{ explanation, operations: [...blamed.slice(-5), read] }];
 }
 
+/** Returns the values that the key may have had after its last acknowledged write, before unanswered increments. */
+function lastValues(writes: readonly Operation[], acknowledged: readonly Operation[]): Value[] {
+  const last = writes.filter((one) => !isUnansweredSum(one) && !isMadeObsolete(one, acknowledged));
+  const mayBeAbsent = !acknowledged.some(isLinearizable) || last.some(({ ttlMs }) => ttlMs > 0);
+  return [...last.map(writtenValue), ...(mayBeAbsent ? [null] : [])];
+}
+
+/** Whether the history shows neither the value nor the version of a write. {@link ComputedValues} judges these. */
+function isUnansweredSum(write: Operation): boolean {
+  return writtenValue(write) === undefined && write.version === undefined;
+}
+
 /** Returns whether the read may have observed this mutation. */
 function mayShow(mutation: Operation, read: Operation): boolean {
   if (read.value === null) return mutation.kind === 'delete' || mutation.ttlMs > 0;
   if (mutation.version !== undefined && read.version !== undefined) return mutation.version === read.version;
+  if (isUnansweredSum(mutation)) return false;
   const written = writtenValue(mutation);
   // A read with `knownVersion` may report that there is a value without returning it.
   if (read.value === undefined) return written !== null;

@@ -1,6 +1,7 @@
 /** Pairs history events into operations, the input of the checkers. */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import type { HistoryEvent, HistoryItem } from '../history.js';
+import { canonical, isIncrement } from './increments.js';
 
 /** An invocation merged with its completion. */
 export interface Operation extends Omit<HistoryEvent, 'type' | 'time'> {
@@ -51,7 +52,19 @@ export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
     open.delete(event.process);
     operations[index] = join(index, started.invoke, started.rank, event, event.type === 'unknown' ? Infinity : rank);
   });
-  return operations;
+  return withCanonicalIntegers(operations);
+}
+
+/** An increment returns a number however the counter is stored, so on its key each integer gets one spelling. */
+function withCanonicalIntegers(operations: Operation[]): Operation[] {
+  const counters = new Set(operations.filter(({ by }) => by !== undefined).map(({ key }) => key));
+  if (counters.size === 0) return operations;
+  const respelled = <T extends HistoryItem>(one: T): T =>
+    counters.has(one.key) && typeof one.value === 'string' ? { ...one, value: canonical(one.value) } : one;
+  return operations.map((one) => {
+    if (one.items !== undefined) return { ...one, items: one.items.map(respelled) };
+    return counters.has(one.key) ? { ...respelled(one), expectValue: canonical(one.expectValue) } : one;
+  });
 }
 
 function badEvent(line: number, event: HistoryEvent, problem: string): FulcrumError {
@@ -93,9 +106,12 @@ export function isMutation({ kind }: Pick<Operation, 'kind'>): boolean {
   return kind !== 'get' && kind !== 'snapshot' && kind !== 'resolve';
 }
 
+/** Whether a mutation depends on the key's state. An increment does: it needs an integer, and a sum within bounds. */
 export function isConditional(operation: Operation): boolean {
   const { kind, expect, expectValue } = operation;
-  return kind === 'cas' || kind === 'create' || expect !== undefined || expectValue !== undefined;
+  return (
+    kind === 'cas' || kind === 'create' || expect !== undefined || expectValue !== undefined || isIncrement(operation)
+  );
 }
 
 /** Whether a mutation applies only to a key without a value. */
@@ -146,12 +162,6 @@ export function writtenValue(operation: Operation): string | null | undefined {
   return operation.kind === 'delete' ? null : operation.value;
 }
 
-/** Whether `write` has no recorded value, as with an increment, and may have created the version that `read` found. */
-export function mayHaveComputed(write: Operation, read: Operation): boolean {
-  if (!mayHaveApplied(write) || writtenValue(write) !== undefined || write.start > read.end) return false;
-  return write.version === undefined || read.version === undefined || write.version === read.version;
-}
-
 export function byKey(operations: readonly Operation[]): Map<string, Operation[]> {
   return groupBy(operations, ({ key }) => key);
 }
@@ -182,7 +192,14 @@ export function describeValue(value: string | null | undefined): string {
   return value === undefined ? '?' : value === null ? 'absent' : JSON.stringify(value);
 }
 
-function describeKeyCall({ kind, outcome, value, expect, expectValue }: Operation): string {
+function describeIncrement({ by, min, max, value }: Operation): string {
+  const bounds = `${min === undefined ? '' : ` min ${min}`}${max === undefined ? '' : ` max ${max}`}`;
+  return `increment by ${by ?? '?'}${bounds}${value === undefined ? '' : ` → ${describeValue(value)}`}`;
+}
+
+function describeKeyCall(operation: Operation): string {
+  const { kind, outcome, value, expect, expectValue } = operation;
+  if (isIncrement(operation)) return describeIncrement(operation);
   if (kind === 'get') return `get${outcome === 'ok' ? ` → ${describeValue(value)}` : ''}`;
   const condition =
     expect !== undefined ? ` if ${expect}` : expectValue !== undefined ? ` if ${describeValue(expectValue)}` : '';

@@ -6,7 +6,7 @@ import { groupBy } from './operation.js';
 import type { RegisterModel } from './register-model.js';
 import type { Precondition } from './register-states.js';
 
-export interface PoolChoice {
+interface PoolChoice {
   readonly pool: number;
   readonly target: number;
 }

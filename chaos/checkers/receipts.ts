@@ -41,10 +41,12 @@ function receiptProblem(operation: Operation, receipt: HistoryReceipt, replicaCo
   // A transaction also lists the missing replicas of its other keys, which do not count towards one key's replicas.
   const missing = receipt.missing?.filter((node) => receipt.replicas?.includes(node) === true);
   const ofOneKey = isTransactional(operation) ? { ...receipt, missing } : receipt;
+  // A replay from an idempotency record asks no replica of the key. It reports the copies of the first attempt.
+  const isFromRecord = receipt.replayed === true && receipt.acks === 0;
   return (
     answersProblem(ofOneKey, replicaCount) ??
-    levelProblem(receipt, replicaCount) ??
-    guaranteeProblem(operation, receipt, replicaCount)
+    levelProblem(isFromRecord ? { ...receipt, acks: undefined } : receipt, replicaCount) ??
+    guaranteeProblem(operation, isFromRecord ? { ...receipt, acks: receipt.durableCopies ?? 0 } : receipt, replicaCount)
   );
 }
 

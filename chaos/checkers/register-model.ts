@@ -3,21 +3,42 @@
  *
  * If the history has versions, each version is a state, so a read identifies the mutation that it follows. Otherwise
  * each value is a state. States that no call refers to collapse into OTHER_PRESENT and OTHER_ABSENT, and equivalent
- * optional calls are grouped into pools.
+ * optional calls are grouped into pools. On a key with increments the register also has a value and a TTL flag, because
+ * an increment derives both from the write before it.
  */
 import type { Call } from './call.js';
 import type { MatchedVersion, VersionFacts } from './version-facts.js';
-import { isConditional, type Operation, expectsAbsence } from './operation.js';
+import {
+  incrementOf,
+  isIncrement,
+  mayFollow,
+  mayProduce,
+  valueAfter,
+  type Increment,
+  type Value,
+} from './increments.js';
+import { isConditional, type Operation, expectsAbsence, writtenValue } from './operation.js';
 import {
   ABSENCE,
   ANY,
+  EXPIRING,
   NEVER,
   OTHER_ABSENT,
   OTHER_PRESENT,
   PRESENCE,
   StateTable,
   type Precondition,
+  type Register,
 } from './register-states.js';
+
+/** What a call writes to a key with increments. */
+interface Write {
+  readonly value: Value;
+  readonly expires: boolean;
+  readonly increment: Increment | undefined;
+}
+
+const EXPIRY: Write = { value: null, expires: false, increment: undefined };
 
 /** A call that the linearization must include. */
 export interface Step {
@@ -25,6 +46,7 @@ export interface Step {
   readonly need: Precondition;
   /** The state after the call, or {@link READ_ONLY} if the call is read-only. */
   readonly target: number;
+  readonly write: Write | undefined;
 }
 export const READ_ONLY = -1;
 
@@ -35,6 +57,7 @@ export const READ_ONLY = -1;
 export interface Pool {
   readonly need: Precondition;
   readonly targets: readonly number[];
+  readonly write: Write | undefined;
   /** Start times, ascending. Using the earliest call first never rules out a linearization. */
   readonly starts: readonly number[];
 }
@@ -46,8 +69,11 @@ export interface RegisterModel {
   readonly pools: readonly Pool[];
 }
 
-export function buildModel(calls: readonly Call[], facts: VersionFacts, met: readonly MatchedVersion[]): RegisterModel {
-  const table = new StateTable(facts, isVersioned(calls), hasExpiry(calls));
+export function buildModel(all: readonly Call[], facts: VersionFacts, met: readonly MatchedVersion[]): RegisterModel {
+  const versioned = isVersioned(all);
+  const calls = versioned ? all : all.map(optionalIfUnidentified);
+  const hasIncrements = calls.some(({ operation }) => isIncrement(operation));
+  const table = new StateTable(facts, versioned, hasExpiry(calls), hasIncrements);
   for (const call of calls) if (!call.isReadOnly) table.addWriter(call);
   for (const { version, isTombstone } of met) table.addMet(version, isTombstone);
   const needs = calls.map((call) => needOf(call, table));
@@ -55,11 +81,59 @@ export function buildModel(calls: readonly Call[], facts: VersionFacts, met: rea
   calls.forEach((call, index) => {
     const need = needs[index]!;
     if (call.binding) {
-      steps.push({ call, need, target: call.isReadOnly ? READ_ONLY : (table.writtenBy(call) ?? OTHER_ABSENT) });
+      const target = call.isReadOnly ? READ_ONLY : (table.writtenBy(call) ?? OTHER_ABSENT);
+      steps.push({ call, need, target, write: writeOf(call, table) });
       if (need.test === 'is') table.demand[need.state]! += 1;
     }
   });
   return { table, steps, pools: poolsOf(calls, needs, table) };
+}
+
+export function satisfies(table: StateTable, held: Register, { test, state, increment }: Precondition): boolean {
+  if (increment !== undefined && !mayFollow(held.value, increment)) return false;
+  switch (test) {
+    case 'any':
+      return true;
+    case 'is':
+      return held.state === state;
+    case 'not':
+      return held.state !== state;
+    case 'absent':
+      return table.isAbsent(held.state);
+    case 'present':
+      return !table.isAbsent(held.state);
+    case 'expiring':
+      return held.expires === true;
+  }
+}
+
+/** Returns the register after a write of `state`, or undefined if the write cannot give that state its value. */
+export function registerAfter(
+  table: StateTable,
+  held: Register,
+  write: Write | undefined,
+  state: number,
+): Register | undefined {
+  if (write === undefined) return { state };
+  const { increment } = write;
+  const shown = table.valueOf(state);
+  if (increment === undefined) return { state, value: write.value ?? shown, expires: write.expires };
+  const sum = valueAfter(held.value, increment);
+  const value = sum ?? shown;
+  if ((shown !== undefined && shown !== value) || !mayProduce(increment, value) || table.hides(state, sum))
+    return undefined;
+  return { state, value, expires: held.value === null ? write.expires : held.expires === true };
+}
+
+function writeOf({ operation }: Call, table: StateTable): Write | undefined {
+  if (!table.hasIncrements) return undefined;
+  return { value: writtenValue(operation), expires: operation.ttlMs > 0, increment: incrementOf(operation) };
+}
+
+/** A write with neither a version nor a value has no state of its own, so the search must choose one for it. */
+function optionalIfUnidentified(call: Call): Call {
+  const isIdentified = call.isReadOnly || writtenValue(call.operation) !== undefined;
+  return isIdentified ? call : { ...call, binding: false, end: Infinity };
 }
 
 function hasExpiry(calls: readonly Call[]): boolean {
@@ -76,6 +150,9 @@ function isVersioned(calls: readonly Call[]): boolean {
 function needOf(call: Call, table: StateTable): Precondition {
   const { operation } = call;
   if (operation.kind === 'get') return table.needOfRead(operation);
+  const increment = incrementOf(operation);
+  if (increment !== undefined && !mayFollow(undefined, increment)) return NEVER;
+  if (increment !== undefined) return { ...(increment.refused ? needOfFailure(operation, table) : ANY), increment };
   if (operation.outcome === 'fail') return needOfFailure(operation, table);
   if (isConditional(operation)) return table.needOfCondition(operation);
   if (!call.binding || operation.existed === undefined) return ANY;
@@ -99,19 +176,20 @@ function needOfFailure(operation: Operation, table: StateTable): Precondition {
 }
 
 function poolsOf(calls: readonly Call[], needs: readonly Precondition[], table: StateTable): Pool[] {
-  const pools = new Map<string, { need: Precondition; targets: readonly number[]; starts: number[] }>();
-  const add = (need: Precondition, targets: readonly number[], start: number): void => {
+  const pools = new Map<string, Pool & { starts: number[] }>();
+  const add = (need: Precondition, targets: readonly number[], start: number, write?: Write): void => {
     if (targets.length === 0) return;
-    const name = `${need.test} ${need.state} ${targets.join()}`;
+    const name = `${need.test} ${need.state} ${targets.join()} ${JSON.stringify(write)}`;
     const pool = pools.get(name);
-    if (pool === undefined) pools.set(name, { need, targets, starts: [start] });
+    if (pool === undefined) pools.set(name, { need, targets, write, starts: [start] });
     else pool.starts.push(start);
   };
   const wanted = wantedOthers(calls, needs, table);
   calls.forEach((call, index) => {
     const targets = call.binding ? [] : table.targetsOf(call, wanted);
-    add(needs[index]!, targets, call.start);
+    add(needs[index]!, targets, call.start, writeOf(call, table));
     if (call.operation.ttlMs <= 0 || call.isReadOnly || !wanted.includes(OTHER_ABSENT)) return;
+    if (table.hasIncrements) return add(EXPIRING, [OTHER_ABSENT], call.start, EXPIRY);
     const written = call.binding
       ? [table.writtenBy(call) ?? OTHER_PRESENT]
       : table.targetsOf(call, [OTHER_PRESENT, OTHER_ABSENT]);
@@ -127,6 +205,7 @@ function wantedOthers(calls: readonly Call[], needs: readonly Precondition[], ta
   needs.forEach((need) => {
     if (need.test === 'is' || need.test === 'not') table.refer(need.state);
   });
+  if (table.hasIncrements) return [OTHER_PRESENT, OTHER_ABSENT];
   const others: number[] = [];
   if (tests.has('not') || tests.has('present') || (expiring && tests.has('absent'))) others.push(OTHER_PRESENT);
   if (tests.has('not') || tests.has('absent')) others.push(OTHER_ABSENT);

@@ -1,13 +1,23 @@
 /** Numbers the states of one key's register. A state is a version, or a value if the history has no versions. */
 import { expectsAbsence, writtenValue, type Operation } from './operation.js';
 import type { Call } from './call.js';
+import { integerOf, isIncrement, type Increment, type Value } from './increments.js';
 import type { VersionFacts } from './version-facts.js';
 
 /** A precondition: the register state in which a call would produce its recorded result. */
 export interface Precondition {
-  readonly test: 'any' | 'is' | 'not' | 'absent' | 'present';
+  readonly test: 'any' | 'is' | 'not' | 'absent' | 'present' | 'expiring';
   /** The operand of the `is` and `not` tests. */
   readonly state: number;
+  /** If set, the register's value must also give this increment its result. */
+  readonly increment?: Increment;
+}
+
+/** The register at one point of a linearization. Only a key with increments tracks more than the state. */
+export interface Register {
+  readonly state: number;
+  readonly value?: Value;
+  readonly expires?: boolean;
 }
 
 /** The register state of a key that has never been written. */
@@ -21,6 +31,7 @@ export const IMPOSSIBLE = 3;
 export const ANY: Precondition = { test: 'any', state: -1 };
 export const ABSENCE: Precondition = { test: 'absent', state: -1 };
 export const PRESENCE: Precondition = { test: 'present', state: -1 };
+export const EXPIRING: Precondition = { test: 'expiring', state: -1 };
 export const NEVER: Precondition = { test: 'is', state: IMPOSSIBLE };
 
 export class StateTable {
@@ -37,12 +48,15 @@ export class StateTable {
   readonly #unresolved: { readonly state: number; readonly writer: string | undefined }[] = [];
   /** True if each tombstone that was read gets its own state, because exactly one delete must have written it. */
   readonly #namesTombstones: boolean;
+  /** True if an increment without a recorded sum can write any integer again, in a history without versions. */
+  #repeatsIntegers = false;
 
   /** @param hasExpiry - whether any write has a TTL, in which case the key can become absent without a delete */
   constructor(
     private readonly facts: VersionFacts,
     readonly versioned: boolean,
-    hasExpiry: boolean,
+    readonly hasExpiry: boolean,
+    readonly hasIncrements: boolean,
   ) {
     this.#namesTombstones = versioned && !hasExpiry;
   }
@@ -55,9 +69,18 @@ export class StateTable {
     return this.#absent[state]!;
   }
 
+  valueOf(state: number): Value {
+    return this.#absent[state]! ? null : this.#values[state];
+  }
+
+  /** Returns whether the state is a catch-all although the value has a state of its own. */
+  hides(state: number, value: Value): boolean {
+    return state === OTHER_PRESENT && !this.versioned && typeof value === 'string' && this.#referredValue(value);
+  }
+
   /** Returns whether the state can occur at most once, so that all reads of it must precede the next write. */
   isUnique(state: number, initial: number): boolean {
-    if (state <= OTHER_ABSENT) return false;
+    if (state <= OTHER_ABSENT || (this.#repeatsIntegers && integerOf(this.#values[state]) !== undefined)) return false;
     return this.writers[state]! <= (state === initial && !this.versioned ? 0 : 1);
   }
 
@@ -89,10 +112,13 @@ export class StateTable {
     const value = writtenValue(operation);
     if (this.versioned) {
       if (operation.version === undefined) return;
-      const state = this.#numbers.get(operation.version) ?? this.#add(operation.version, value);
+      const shown = value === undefined ? (this.facts.values.get(operation.version) ?? undefined) : value;
+      const state = this.#numbers.get(operation.version) ?? this.#add(operation.version, shown);
       this.writers[state]! += 1;
     } else if (typeof value === 'string') {
       this.writers[this.#ofValue(value)]! += 1;
+    } else if (isIncrement(operation)) {
+      this.#repeatsIntegers = true;
     }
   }
 
@@ -138,7 +164,10 @@ export class StateTable {
     const nameless = others.includes(other) ? [other] : [];
     const known = this.writtenBy(call);
     if (known !== undefined) return this.#referred.has(known) ? [known] : nameless;
-    if (!this.versioned) return nameless;
+    if (!this.versioned)
+      return value === undefined
+        ? [...[...this.#referred].filter((state) => state > IMPOSSIBLE), ...nameless]
+        : nameless;
     const candidates = this.#unresolved.filter(({ state, writer }) => {
       if (this.#absent[state] !== (value === null)) return false;
       if (writer !== undefined && operation.op !== undefined) return writer === operation.op;
@@ -146,6 +175,10 @@ export class StateTable {
       return seen === undefined || value === undefined || seen === value;
     });
     return [...candidates.map(({ state }) => state), ...nameless];
+  }
+
+  #referredValue(value: string): boolean {
+    return this.#referred.has(this.#numbers.get(value) ?? -1);
   }
 
   #ofValue(value: string): number {

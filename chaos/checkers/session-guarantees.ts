@@ -70,7 +70,7 @@ function isBehind(read: Operation, earlier: Operation, order: VersionOrder, ofKe
       (isLinearizable(earlier) || !isMintedLater(shown, known))
     );
   if (earlier.value === null || earlier.kind === 'delete') return false;
-  return !ofKey.some((one) => mayHaveApplied(one) && (one.kind === 'delete' || one.ttlMs > 0));
+  return !ofKey.some((one) => mayHaveApplied(one) && one.start < read.end && (one.kind === 'delete' || one.ttlMs > 0));
 }
 
 /**

@@ -29,7 +29,7 @@ export interface MatchedVersion {
 
 /**
  * A version that no operation returned could be a value or a tombstone, and trying both doubles the search. Only this
- * many such versions are tried both ways; the rest are ignored.
+ * many such versions are tried both ways; the rest are ignored. Without an optional delete, all of them are values.
  */
 const TRIED_MAX = 3;
 
@@ -46,10 +46,11 @@ export function matchedVersions(calls: readonly Call[], facts: VersionFacts): re
     if (!shown.has(expect) && !facts.values.has(expect)) met.add(expect);
   }
   const mayBeTombstones = calls.some(({ binding, operation }) => !binding && operation.kind === 'delete');
+  if (!mayBeTombstones) return [[...met].map((version) => ({ version, isTombstone: false }))];
   let possibilities: MatchedVersion[][] = [[]];
   for (const version of [...met].slice(0, TRIED_MAX)) {
     possibilities = possibilities.flatMap((before) =>
-      (mayBeTombstones ? [false, true] : [false]).map((isTombstone) => [...before, { version, isTombstone }]),
+      [false, true].map((isTombstone) => [...before, { version, isTombstone }]),
     );
   }
   return possibilities;

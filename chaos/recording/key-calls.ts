@@ -1,6 +1,6 @@
 /** Records single-key calls and batches: one operation for each key. */
 import { isList, type Entry } from '../../src/client/calls/batch.js';
-import type { GetOptions, PutManyOptions } from '../../src/client/calls/options.js';
+import type { GetOptions, IncrementOptions, PutManyOptions } from '../../src/client/calls/options.js';
 import type { Client } from '../../src/client/client.js';
 import type { GetResult, MutateResult } from '../../src/client/results.js';
 import type { Session } from '../../src/client/session/session.js';
@@ -41,14 +41,18 @@ export function recordedKeyCalls(
   return { ...Object.fromEntries(calls), increment: recordedIncrement(target, writer) };
 }
 
-/** Records an increment as a put whose value is unknown. The checkers identify the write by its version. */
+/** Records an increment as a put with its amount and bounds, and the sum as the value of its completion. */
 function recordedIncrement(target: Client | Session, writer: HistoryWriter): Client['increment'] {
-  return async (key, by, options) => {
-    const { opId, ttlMs = Infinity } = options ?? {};
-    const begun = writer.begin(key, 'put', invokeFieldsOf({ opId, ttlMs, keepExpiry: ttlMs === Infinity }));
+  return async (key: string, amount?: number, options?: IncrementOptions) => {
+    const by = amount === undefined ? 1 : amount;
+    const { opId, ttlMs, min, max } = { ...options };
+    // A history holds only whole numbers. An infinite bound is no bound, and the client refuses any other value.
+    const numbers = Object.entries({ by, min, max }).filter(([, number]) => Number.isSafeInteger(number));
+    const amounts = Number.isSafeInteger(by) ? Object.fromEntries(numbers) : {};
+    const begun = writer.begin(key, 'put', { ...amounts, ...invokeFieldsOf({ opId, ttlMs }) });
     try {
       const result = await target.increment(key, by, options);
-      begun.succeeded({ ...result, existed: undefined });
+      begun.succeeded({ ...result, existed: undefined }, { value: labelOf(result.value) });
       return result;
     } catch (error) {
       begun.failed(error);

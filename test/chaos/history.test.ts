@@ -27,6 +27,10 @@ const malformed: readonly (readonly [what: string, text: string, says: RegExp])[
   ['an unknown field', line({ ...sound, colour: 'red' }), /line 2.*unknown field "colour"/],
   ['a field every object inherits', line({ ...sound, constructor: 1 }), /line 2.*unknown field "constructor"/],
   ['a non-string value', line({ ...sound, value: 3 }), /line 2.*"value" must be a string or null/],
+  ['a fractional amount', line({ ...sound, kind: 'put', by: 0.5 }), /line 2.*"by" must be a whole number/],
+  ['an amount on a read', line({ ...sound, by: 1 }), /line 2.*only a put can have "by"/],
+  ['a bound without an amount', line({ ...sound, kind: 'put', min: 0 }), /line 2.*"min" and "max" need "by"/],
+  ['a sum on an invocation', line({ ...sound, kind: 'put', by: 1, value: '1' }), /line 2.*"value" on the "ok" event/],
   ['a receipt without a guarantee', line({ ...sound, receipt: {} }), /line 2.*"receipt.guarantee" is missing/],
   ['an unknown guarantee', line({ ...sound, receipt: { guarantee: 'strong' } }), /"receipt.guarantee" must be one of/],
   [

@@ -1,5 +1,6 @@
 /** Converts transactions, and the single-key calls on their keys, into steps. */
 import { callsOf, type Call } from '../call.js';
+import { incrementOf } from '../increments.js';
 import {
   byKey,
   expectsAbsence,
@@ -101,8 +102,9 @@ function alternativeSteps({ commits, confirmation }: Alternatives, keys: Keys): 
 function singleStep(call: Call, conditions: KeyConditions): Step {
   const { operation, start, end, isReadOnly } = call;
   const { key, version, ttlMs } = operation;
-  const writes = isReadOnly ? [] : [{ key, value: writtenValue(operation), version, expires: ttlMs > 0 }];
-  return { operation, start, end, conditions: [singleCondition(call, conditions)], writes };
+  const increment = incrementOf(operation);
+  const writes = isReadOnly ? [] : [{ key, value: writtenValue(operation), version, expires: ttlMs > 0, increment }];
+  return { operation, start, end, conditions: [{ ...singleCondition(call, conditions), increment }], writes };
 }
 
 function singleCondition({ operation, binding }: Call, conditions: KeyConditions): Condition {

@@ -1,5 +1,6 @@
 /** The keys' states during the serializability search. Every change can be undone. */
 import { SeededRandom } from '../../measure/seeded-random.js';
+import { valueAfter } from '../increments.js';
 import { isRequired, mayMeet, versionId, type Condition, type KeyState, type Step } from './step.js';
 
 /** Why a step cannot run now. */
@@ -29,6 +30,8 @@ export class ModelStore {
   readonly #uses = new Map<KeyState | Condition, VersionUse>();
   /** Caches the results of `#asObserved`, so that backtracking does not add states. */
   readonly #observed = new Map<Condition, readonly KeyState[]>();
+  /** Caches the results of `#written` in the same way. */
+  readonly #sums = new Map<KeyState, Map<string, KeyState>>();
   readonly #codes = new Map<KeyState | Step | string, number>();
   readonly #random = new SeededRandom(1);
 
@@ -85,7 +88,7 @@ export class ModelStore {
   apply(step: Step): void {
     const { hash } = this;
     for (const condition of step.conditions) if (this.#assigns(condition)) this.#set(this.#asObserved(condition));
-    for (const write of step.writes) this.#set(write);
+    for (const write of step.writes) this.#set(this.#written(write));
     const observed = isRequired(step) ? step.conditions.flatMap((one) => this.#uses.get(one) ?? []) : [];
     for (const use of observed) use.observers -= 1;
     if (isRequired(step)) this.#addToHash(this.#codeOf(step));
@@ -114,6 +117,27 @@ export class ModelStore {
     this.#observed.set(condition, [...known, observed]);
     this.#uses.set(observed, this.#uses.get(condition)!);
     return observed;
+  }
+
+  /** Returns the state that a write produces now. An increment keeps the expiry of an existing value. */
+  #written(write: KeyState): KeyState {
+    const { increment } = write;
+    if (increment === undefined) return write;
+    const before = this.#stateOf(write);
+    const value = valueAfter(before.value, increment);
+    const expires = (before.value === null ? write : before).expires === true;
+    const known = this.#sums.get(write) ?? new Map<string, KeyState>();
+    const name = `${expires} ${value}`;
+    const state = known.get(name) ?? {
+      ...write,
+      value,
+      expires,
+      increment: value === undefined ? increment : undefined,
+    };
+    this.#sums.set(write, known.set(name, state));
+    const use = this.#uses.get(write);
+    if (use) this.#uses.set(state, use);
+    return state;
   }
 
   #set(state: KeyState): void {

@@ -140,15 +140,19 @@ class SerialOrderSearch {
       choices.push(entry);
       for (const key of entry.keys.filter((one) => !shared.has(one))) {
         shared.add(key);
-        // An optional write of one key can always be delayed until another step waits for it.
-        follow(key, ({ step, keys }) => isRequired(step) || keys.length > 1);
+        // An optional write of one key can be delayed until another step waits for it, or adds to it.
+        const adds = entry.step.writes.some(({ increment }) => increment !== undefined);
+        follow(key, ({ step, keys }) => adds || isRequired(step) || keys.length > 1);
       }
     }
     return choices.sort((a, b) => (a.step.end === b.step.end ? 0 : a.step.end - b.step.end));
   }
 
   #mayRemove({ state, unmet }: Obstacle, step: Step): boolean {
-    if (unmet !== undefined) return step.writes.some((one) => one.key === state.key && this.#store.meets(one, unmet));
+    if (unmet !== undefined) {
+      const writes = step.writes.filter(({ key }) => key === state.key);
+      return writes.some((one) => one.increment !== undefined || this.#store.meets(one, unmet));
+    }
     return (
       isRequired(step) && step.conditions.some(({ key, version }) => key === state.key && version === state.version)
     );

@@ -9,7 +9,9 @@ export function simplifySteps(steps: readonly Step[]): Step[] {
   const named = new Set(
     conditions.flatMap(({ key, value, notValue }) => [value, notValue].map((one) => valueId({ key, value: one }))),
   );
-  const isUnread = (state: KeyState): boolean => typeof state.value === 'string' && !named.has(valueId(state));
+  const counters = new Set(conditions.filter(({ increment }) => increment !== undefined).map(({ key }) => key));
+  const isUnread = (state: KeyState): boolean =>
+    typeof state.value === 'string' && !named.has(valueId(state)) && !counters.has(state.key);
   const loose = new Set(conditions.filter(acceptsAnyValue).map(({ key }) => key));
   return steps
     .filter((step) => isRequired(step) || step.writes.some((state) => !isUnread(state) || loose.has(state.key)))

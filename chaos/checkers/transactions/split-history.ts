@@ -1,6 +1,7 @@
 /** Prepares a history with transactions for the checkers, most of which look at one key at a time. */
 import type { HistoryItem } from '../../history.js';
 import {
+  byKey,
   isConditional,
   isLinearizable,
   isTransactional,
@@ -24,7 +25,7 @@ export function splitHistory(operations: readonly Operation[]): SplitHistory {
   const outcomes = outcomesOf(operations);
   const singles = operations.filter((one) => !isTransactional(one));
   const isolated = new Set(outcomes.transactions.flatMap(keysOf));
-  if (isolated.size > 0) for (const key of keysWithLwwWrites(operations)) isolated.delete(key);
+  if (isolated.size > 0) for (const { key } of lwwWrites(operations)) isolated.delete(key);
   const parts = outcomes.transactions.flatMap((one) =>
     (one.items ?? []).flatMap((item) => partOf(one, item, isolated.has(item.key)) ?? []),
   );
@@ -33,15 +34,24 @@ export function splitHistory(operations: readonly Operation[]): SplitHistory {
   return { ...outcomes, singles, perKey, isolated, committed };
 }
 
+/**
+ * Returns the start of each unanswered write that ends the isolation of a transaction's key, as a position among all
+ * events. Such a write cannot have affected the calls that ended before it began.
+ */
+export function isolationEnds(operations: readonly Operation[]): number[] {
+  const keys = new Set(operations.filter(isTransactional).flatMap(keysOf));
+  const firsts = [...byKey(lwwWrites(operations)).values()].map(([first]) => first!);
+  return firsts.filter(({ key, outcome }) => keys.has(key) && outcome === 'unknown').map(({ start }) => start);
+}
+
 /** An unanswered plain write has no receipt, so it counts if the key's other receipts show that it may be LWW. */
-function keysWithLwwWrites(operations: readonly Operation[]): string[] {
+function lwwWrites(operations: readonly Operation[]): Operation[] {
   const allowsLww = ({ receipt }: Operation): boolean =>
     receipt?.afterLatencyWrite === true || (receipt?.policy ?? 'PC/EC') !== 'PC/EC';
   const suspected = new Set(operations.filter(allowsLww).flatMap(keysOf));
   return operations
     .filter((one) => !isTransactional(one) && mayHaveApplied(one) && !isConditional(one) && !one.named)
-    .filter((one) => (one.outcome === 'ok' ? !isLinearizable(one) : suspected.has(one.key)))
-    .map(({ key }) => key);
+    .filter((one) => (one.outcome === 'ok' ? !isLinearizable(one) : suspected.has(one.key)));
 }
 
 function partOf(transaction: Operation, item: HistoryItem, isIsolated: boolean): Operation | undefined {

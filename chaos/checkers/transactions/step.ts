@@ -1,4 +1,5 @@
 /** The model of the serializability search: each call is one atomic step that tests and replaces the states of keys. */
+import { mayFollow, mayProduce, type Increment } from '../increments.js';
 import type { Operation } from '../operation.js';
 
 export interface KeyState {
@@ -10,6 +11,8 @@ export interface KeyState {
   readonly expires?: boolean;
   /** True if no condition names the value, so that the search need not tell it from other such values. */
   readonly isUnread?: boolean;
+  /** The increment that writes the state. Its value and expiry then depend on the state before it. */
+  readonly increment?: Increment | undefined;
 }
 
 /** What a call's result says about one key. Every field that is set must hold. */
@@ -22,6 +25,8 @@ export interface Condition {
   readonly notVersion?: string | undefined;
   readonly notValue?: string | null | undefined;
   readonly expires?: true;
+  /** The key's value gives this increment its result. */
+  readonly increment?: Increment | undefined;
 }
 
 export interface Step {
@@ -48,9 +53,15 @@ export function keysOfStep({ conditions, writes }: Step): string[] {
 export function mayMeet(state: KeyState, condition: Condition): boolean {
   const { value, version } = state;
   if (condition.present === (value === null) || (condition.expires === true && state.expires !== true)) return false;
-  if (value !== undefined && (differs(condition.value, value) || condition.notValue === value)) return false;
+  if (!mayMeetValue(state, condition)) return false;
   if (version === undefined) return true;
   return !differs(condition.version, version) && (value === null || condition.notVersion !== version);
+}
+
+function mayMeetValue({ value, increment }: KeyState, condition: Condition): boolean {
+  if (condition.increment !== undefined && !mayFollow(value, condition.increment)) return false;
+  if (value === undefined) return increment === undefined || mayProduce(increment, condition.value);
+  return !differs(condition.value, value) && condition.notValue !== value;
 }
 
 function differs(wanted: string | null | undefined, actual: string | null): boolean {

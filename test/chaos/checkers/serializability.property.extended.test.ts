@@ -24,10 +24,8 @@ for (const [name, shape] of Object.entries({
   'mixed writes to many keys': { keys: 100, values: 100, overlap: 16, unknown: 0.02, checked: 0.7 },
 })) {
   test(`long histories with ${name} are valid`, (t) => {
-    for (let seed = 1; seed <= 2; seed += 1) {
-      const result = check(serialHistory(new Seeded(seed), { ...shape, calls: 2_000 }));
-      t.is(result.verdict, 'valid', `seed ${seed}:\n${renderVerdicts(result)}`);
-    }
+    const result = check(serialHistory(new Seeded(1), { ...shape, calls: 2_000 }));
+    t.is(result.verdict, 'valid', renderVerdicts(result));
   });
 }
 

@@ -18,6 +18,12 @@ export interface Load {
   readonly cas?: number;
   readonly creates?: number;
   readonly deletes?: number;
+  /** If set, most written values are small integers. */
+  readonly increments?: number;
+  /** The amounts and bounds that increments choose from. */
+  readonly amounts?: readonly Pick<HistoryEvent, 'by' | 'min' | 'max'>[];
+  /** The fraction of written values that have a TTL. If set, tombstones have no version. */
+  readonly expiring?: number;
   /** If false, the history has no versions, conditions compare values, and values come from a small set. */
   readonly versioned?: boolean;
   /** Number of distinct values. Repeated values do not identify their writer. */
@@ -29,8 +35,10 @@ export interface Load {
 interface Held {
   readonly value: string | null;
   readonly version: string | undefined;
+  readonly expires?: boolean;
 }
 
+const AMOUNTS = [{ by: 1 }, { by: 1 }, { by: 2, max: 3 }, { by: -1, min: 0 }, { by: 0 }];
 const NOTHING: Held = { value: null, version: undefined };
 /** Mean simulated delays: between ordinary events, and before a late write takes effect. */
 const DELAY_MS = 10;
@@ -85,7 +93,7 @@ class AtomicRun {
     const version = this.load.versioned === false ? undefined : `v${number}`;
     const again = (): void => this.#after(DELAY_MS, () => this.#invoke(process, seen));
     const unknown = invoke.kind !== 'get' && this.#random.chance(this.load.unknown ?? 0);
-    if (unknown || (invoke.kind === 'put' && this.#random.chance(this.load.weak ?? 0))) {
+    if (unknown || (invoke.kind === 'put' && invoke.by === undefined && this.#random.chance(this.load.weak ?? 0))) {
       this.#loosely(invoke, version, unknown, again);
     } else this.#exactly(invoke, version, seen, again);
   }
@@ -94,17 +102,24 @@ class AtomicRun {
     const versioned = this.load.versioned ?? true;
     const key = `k${this.#random.below(this.load.keys ?? 1)}`;
     const kind = this.#kind();
-    const event: HistoryEvent = { type: 'invoke', process, time: this.#now, key, kind };
+    const event: HistoryEvent = { type: 'invoke', process, time: this.#now, key, kind: kind === 'add' ? 'put' : kind };
     if (kind === 'get') return event;
     const op = versioned ? { op: `op${number}` } : {};
     if (kind === 'delete') return { ...event, ...op };
-    const few = this.load.values ?? (versioned ? 0 : 5);
-    const value = few === 0 ? `x${number}` : `${this.#random.below(few)}`;
-    if (kind !== 'cas') return { ...event, ...op, value };
-    const condition = versioned
-      ? { expect: seen.get(key)?.version ?? 'absent' }
-      : { expectValue: `${this.#random.below(few)}` };
-    return { ...event, ...op, value, ...condition };
+    const { expiring = 0, amounts = AMOUNTS } = this.load;
+    const write = { ...event, ...op, ...(expiring > 0 && this.#random.chance(expiring) ? { ttlMs: DELAY_MS } : {}) };
+    if (kind === 'add') return { ...write, ...this.#random.pick(amounts) };
+    const value = this.#value(number);
+    if (kind !== 'cas') return { ...write, value };
+    const condition = versioned ? { expect: seen.get(key)?.version ?? 'absent' } : { expectValue: this.#value(number) };
+    return { ...write, value, ...condition };
+  }
+
+  #value(number: number): string {
+    const { increments, values, versioned = true } = this.load;
+    if (increments !== undefined) return this.#random.chance(0.15) ? 'x' : `(${this.#random.below(4)})`;
+    const few = values ?? (versioned ? 0 : 5);
+    return few === 0 ? `x${number}` : `${this.#random.below(few)}`;
   }
 
   /** Simulates an uncertain write: it takes effect immediately, much later or never, whatever the client was told. */
@@ -122,15 +137,19 @@ class AtomicRun {
   #exactly(invoke: HistoryEvent, version: string | undefined, seen: Map<string, Held>, again: () => void): void {
     const receipt = { guarantee: 'linearizable' as const };
     this.#after(DELAY_MS, () => {
+      if (this.#held.get(invoke.key)?.expires === true && this.#random.chance(0.4)) this.#held.delete(invoke.key);
       const before = this.#held.get(invoke.key) ?? NOTHING;
       const applied = this.#apply(invoke, version);
       const held = this.#held.get(invoke.key) ?? NOTHING;
       this.#after(DELAY_MS, () => {
-        seen.set(invoke.key, held);
-        if (!applied) {
+        // The store refuses a condition on a tombstone's version, which only the serializability checker enforces.
+        seen.set(invoke.key, held.value === null && this.load.increments !== undefined ? NOTHING : held);
+        if (invoke.by !== undefined && Number.isNaN(numberIn(before))) {
+          this.#end(invoke, 'fail', { code: 'INVALID_ARGUMENT' });
+        } else if (!applied) {
           const found = this.load.reportsCurrentVersion === false ? {} : versionField(before.version);
           this.#end(invoke, 'fail', { code: 'CONDITION_FAILED', ...found, receipt });
-        } else if (invoke.kind === 'get') {
+        } else if (invoke.kind === 'get' || invoke.by !== undefined) {
           this.#end(invoke, 'ok', { ...versionField(held.version), value: held.value, receipt });
         } else this.#end(invoke, 'ok', { ...versionField(version), existed: before.value !== null, receipt });
         again();
@@ -142,14 +161,15 @@ class AtomicRun {
     this.#events.push({ type, process, time: this.#now, key, kind, ...answer });
   }
 
-  #kind(): HistoryKind {
-    const { gets = 0.4, cas = 0, creates = 0, deletes = 0 } = this.load;
+  #kind(): HistoryKind | 'add' {
+    const { gets = 0.4, cas = 0, creates = 0, deletes = 0, increments = 0 } = this.load;
     let roll = this.#random.unit();
     for (const [kind, share] of [
       ['get', gets],
       ['cas', cas],
       ['create', creates],
       ['delete', deletes],
+      ['add', increments],
     ] as const) {
       if (roll < share) return kind;
       roll -= share;
@@ -157,15 +177,31 @@ class AtomicRun {
     return 'put';
   }
 
-  #apply({ key, kind, value, expect, expectValue }: HistoryEvent, version: string | undefined): boolean {
+  #apply(invoke: HistoryEvent, version: string | undefined): boolean {
+    const { key, kind, value, expect, expectValue, ttlMs } = invoke;
+    if (invoke.by !== undefined) return this.#add(invoke, version);
     if (kind === 'get') return true;
     const held = this.#held.get(key) ?? NOTHING;
     if ((kind === 'create' || expect === 'absent') && held.value !== null) return false;
     if (expect !== undefined && expect !== 'absent' && held.version !== expect) return false;
     if (expectValue !== undefined && held.value !== expectValue) return false;
-    this.#held.set(key, { value: kind === 'delete' ? null : value!, version });
+    if (kind !== 'delete') this.#held.set(key, { value: value!, version, expires: ttlMs !== undefined });
+    else this.#held.set(key, this.load.expiring === undefined ? { value: null, version } : NOTHING);
     return true;
   }
+
+  #add({ key, by, min = -Infinity, max = Infinity, ttlMs }: HistoryEvent, version: string | undefined): boolean {
+    const held = this.#held.get(key) ?? NOTHING;
+    const sum = numberIn(held) + by!;
+    if (!(sum >= min && sum <= max)) return false;
+    const expires = held.value === null ? ttlMs !== undefined : held.expires;
+    this.#held.set(key, { value: `(${sum})`, version, expires });
+    return true;
+  }
+}
+
+function numberIn({ value }: Held): number {
+  return value === null ? 0 : value.startsWith('(') ? Number(value.slice(1, -1)) : NaN;
 }
 
 function versionField(version: string | undefined): { version?: string } {

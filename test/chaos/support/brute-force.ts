@@ -1,11 +1,16 @@
 /** An independent reference checker that decides one key's linearizability by trying every order. */
-import { isConditional, isFailedCondition, isLinearizable, type Operation } from '../../../chaos/checkers/operation.js';
+import type { Operation } from '../../../chaos/checkers/operation.js';
 
 interface Held {
   readonly value: string | null;
-  /** Index of the mutation that wrote the value, or -1 for the initial state. */
+  /** Index of the mutation that wrote the value, or -1 for the initial state and after expiry. */
   readonly by: number;
+  readonly expires?: boolean;
 }
+
+const ABSENT: Held = { value: null, by: -1 };
+/** The sums to try for an increment whose amount was not recorded. They cover the values of the generated histories. */
+const ANY_SUM = Array.from({ length: 24 }, (_, at) => at - 8);
 
 /**
  * Maps each version to the write that is assumed to have created it. An entry with the key `not VERSION WRITER` records
@@ -21,7 +26,7 @@ interface Next {
 /** Returns whether one key's operations are linearizable. Supports only a few operations, each with a distinct id. */
 export function bruteForce(operations: readonly Operation[], versioned: boolean): boolean {
   const judged = operations.filter((one) => isBinding(one) || isOptional(one));
-  return new BruteForce(operations, versioned).extend(judged, { value: null, by: -1 }, new Map());
+  return new BruteForce(operations, versioned).extend(judged, ABSENT, new Map());
 }
 
 class BruteForce {
@@ -49,6 +54,7 @@ class BruteForce {
 
   extend(left: readonly Operation[], held: Held, versions: Versions): boolean {
     if (!left.some(isBinding)) return true;
+    if (held.expires === true && this.extend(left, ABSENT, versions)) return true;
     return left.some((one) => {
       if (left.some((other) => isBinding(other) && other.end < one.start)) return false;
       const rest = left.filter((other) => other !== one);
@@ -61,12 +67,25 @@ class BruteForce {
       if (one.value !== held.value) return [];
       return this.#matched(one.version, held, versions).map((known) => ({ held, versions: known }));
     }
+    if (isAddition(one)) return this.#added(one, held, versions);
     const conditions = this.#condition(one, held, versions);
     if (one.outcome === 'fail') return this.#failed(one, held, versions, conditions.fails);
     const unlike = one.existed !== undefined && one.existed !== (held.value !== null);
-    if (isBinding(one) && !isConditional(one) && unlike) return [];
-    const written: Held = { value: one.kind === 'delete' ? null : one.value!, by: one.index };
+    if (isBinding(one) && !hasCondition(one) && unlike) return [];
+    const written: Held = { value: one.kind === 'delete' ? null : one.value!, by: one.index, expires: one.ttlMs > 0 };
     return conditions.holds.map((known) => ({ held: written, versions: known }));
+  }
+
+  #added(one: Operation, held: Held, versions: Versions): Next[] {
+    const { by, min = -Infinity, max = Infinity } = one;
+    const before = held.value === null ? 0 : Number(/^\(?(-?\d+)\)?$/.exec(held.value)?.[1]);
+    if (Number.isNaN(before)) return [];
+    const sums = (by === undefined ? ANY_SUM : [before + by]).filter((sum) => sum >= min && sum <= max);
+    if (one.outcome === 'fail') return sums.length > 0 ? [] : this.#failed(one, held, versions, [versions]);
+    const expires = held.value === null ? one.ttlMs > 0 : held.expires;
+    return sums
+      .map((sum) => ({ held: { value: `(${sum})`, by: one.index, expires }, versions }))
+      .filter((next) => one.value === undefined || one.value === next.held.value);
   }
 
   #failed(one: Operation, held: Held, versions: Versions, fails: readonly Versions[]): Next[] {
@@ -118,9 +137,15 @@ function excluded(version: string, { by }: Held): string {
 }
 
 function isBinding(one: Operation): boolean {
-  return one.kind === 'get'
-    ? one.outcome === 'ok' && isLinearizable(one)
-    : isFailedCondition(one) || (one.outcome === 'ok' && isLinearizable(one));
+  return one.receipt?.guarantee === 'linearizable' && (one.outcome === 'ok' || one.code === 'CONDITION_FAILED');
+}
+
+function isAddition({ kind, by, value }: Operation): boolean {
+  return kind === 'put' && (by !== undefined || value === undefined);
+}
+
+function hasCondition({ kind, expect, expectValue }: Operation): boolean {
+  return kind === 'create' || expect !== undefined || expectValue !== undefined;
 }
 
 function isOptional(one: Operation): boolean {

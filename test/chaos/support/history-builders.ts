@@ -93,6 +93,16 @@ export function failedPut(process: string, from: number, to: number, value: stri
   return call(process, from, to, 'put', { value }, { type: 'fail', code: 'UNAVAILABLE' });
 }
 
+/** Returns the events of an acknowledged increment. `asked` has its amount and options. */
+export function increment(process: string, from: number, asked: Fields, sum: number, version: string): HistoryEvent[] {
+  return call(process, from, from + 1, 'put', asked, withGuarantee('linearizable', { value: `(${sum})`, version }));
+}
+
+/** Without `by`, the increment is recorded as release 0.3.0 did. */
+export function unknownIncrement(process: string, from: number, asked: Fields): HistoryEvent[] {
+  return call(process, from, from + 0.5, 'put', asked, { type: 'unknown', code: 'TIMEOUT' });
+}
+
 export function operationsOf(...calls: HistoryEvent[][]): Operation[] {
   return pairOperations(calls.flat());
 }

@@ -34,6 +34,17 @@ export function perturb(events: readonly HistoryEvent[], random: Seeded): Histor
   return copy;
 }
 
+/** Returns a copy in which one read or increment returns a small integer or "x", and a read has a new version. */
+export function withInventedValue(events: readonly HistoryEvent[], random: Seeded): HistoryEvent[] {
+  const results = events.filter(({ type, value }) => type === 'ok' && value !== undefined);
+  if (results.length === 0) return [...events];
+  const event = random.pick(results);
+  const at = events.indexOf(event);
+  const value = random.chance(0.15) ? 'x' : `(${random.below(4)})`;
+  const isVersioned = events.some(({ op }) => op !== undefined);
+  return events.with(at, { ...event, value, ...(event.kind === 'get' && isVersioned ? { version: `w${at}` } : {}) });
+}
+
 function withVersion(event: HistoryEvent, version: string | undefined): HistoryEvent {
   const { version: _old, ...rest } = event;
   return version === undefined ? rest : { ...rest, version };

@@ -1,6 +1,8 @@
 /** Increments by real SDK clients against simulated nodes (docs/protocol.md rule 26). */
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { check, renderVerdicts } from '../../../chaos/check.js';
+import { pairOperations } from '../../../chaos/checkers/operation.js';
+import { parseHistory, serializeHistory, type HistoryEvent } from '../../../chaos/history.js';
 import { recordHistory } from '../../../chaos/record-history.js';
 import type { Client, FulcrumError } from '../../../src/index.js';
 import { SdkSimulation } from './sdk-simulation.js';
@@ -8,14 +10,21 @@ import { SdkSimulation } from './sdk-simulation.js';
 /** Connects a client that sees only nodes of an older release, so that it falls back to compare-and-set. */
 const connectToOlder = (simulation: SdkSimulation): Promise<Client> => simulation.connect(undefined, {}, 10);
 
+function assertValid(t: ExecutionContext, history: readonly HistoryEvent[]): void {
+  const result = check(parseHistory(serializeHistory(history)), { replicas: 3 });
+  t.is(result.verdict, 'valid', renderVerdicts(result));
+}
+
 for (const seed of [1, 2, 3, 4, 5, 6]) {
   test(`increments apply once despite lost messages and crashes (seed ${seed})`, (t) =>
     new SdkSimulation(seed, seed % 2 === 0 ? 'PA/EL' : 'PC/EC').run(async (simulation) => {
       const { random, cluster } = simulation;
       const values: number[] = [];
       let unknown = 0;
+      const into: HistoryEvent[] = [];
       const work = async (name: string): Promise<void> => {
-        const db = await simulation.connect(() => (random.chance(0.05) ? Infinity : random.around(20)));
+        const link = (): number => (random.chance(0.05) ? Infinity : random.around(20));
+        const db = recordHistory(await simulation.connect(link), { into });
         for (let call = 0; call < 25; call += 1) {
           await db.increment('n', 1, { opId: random.chance(0.3) ? `${name}${call}` : undefined }).then(
             ({ value }) => values.push(value),
@@ -33,12 +42,71 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
         await simulation.sleep(3_000);
       };
       await Promise.all([work('a'), work('b'), work('c'), crashEach()]);
-      const { value: total } = await (await simulation.connect()).increment('n', 0);
+      const { value: total } = await recordHistory(await simulation.connect(), { into }).increment('n', 0);
+      assertValid(t, into);
       t.true(values.length > 30 && values.every((value) => value <= total));
       t.is(new Set(values).size, values.length);
       t.true(total <= values.length + unknown);
     }));
 }
+
+for (const [seed, policy] of (['PC/EC', 'PA/EL'] as const).entries()) {
+  test(`increments among other writes, expiry and lost replies have a valid history under ${policy}`, (t) =>
+    new SdkSimulation(seed, policy).run(async (simulation) => {
+      const { random } = simulation;
+      const into: HistoryEvent[] = [];
+      const timeoutMs = 300;
+      const calls: ((db: Client, n: number) => Promise<unknown>)[] = [
+        (db) => db.get('n', { level: 'QUORUM', timeoutMs }),
+        (db) => db.get('n', { level: 'ONE', timeoutMs }),
+        (db) => db.increment('n', 1, { ttlMs: 200, timeoutMs }),
+        (db) => db.increment('n', -2, { min: 0, timeoutMs }),
+        (db, n) => db.increment('n', 3, { max: 8, opId: `shared-${n % 8}`, timeoutMs }),
+        (db, n) => db.put('n', [5, '6', Buffer.from('7'), 'text'][n % 4], { timeoutMs }),
+        (db, n) => (n % 2 === 0 ? db.delete('n', { timeoutMs }) : db.increment('n', 1, { timeoutMs })),
+      ];
+      const work = async (): Promise<void> => {
+        const link = (): number => (random.chance(0.08) ? Infinity : random.around(20));
+        const db = recordHistory(await simulation.connect(link), { into });
+        for (let n = 0; n < 40; n += 1)
+          await random
+            .pick(calls)(db, n)
+            .catch(() => undefined);
+      };
+      await Promise.all([work(), work(), work()]);
+      assertValid(t, into);
+      const outcomes = pairOperations(into).flatMap(({ by, outcome }) => (by === undefined ? [] : [outcome]));
+      t.deepEqual([...new Set(outcomes)].sort(), ['fail', 'ok', 'unknown']);
+    }));
+}
+
+test('the recorder keeps the amount, the bounds and the sum, and tolerates arguments that are refused', (t) =>
+  new SdkSimulation().run(async (simulation) => {
+    const db = recordHistory(await simulation.connect());
+    await db.increment('k');
+    await db.increment('k', -3, { min: -2, max: Infinity });
+    await t.throwsAsync(db.increment('k', 1, { max: -2 }), { code: 'CONDITION_FAILED' });
+    await t.throwsAsync(db.increment('k', 0.5, { max: 1 }), { code: 'INVALID_ARGUMENT' });
+    t.like(pairOperations(db.history), [
+      { by: 1, value: '(1)' },
+      { by: -3, min: -2, max: undefined, value: '(-2)' },
+      { by: 1, max: -2, outcome: 'fail' },
+    ]);
+    assertValid(t, db.history);
+    for (const wrong of [
+      db.history.with(2, { ...db.history[2]!, by: -2 }),
+      db.history.with(4, { ...db.history[4]!, max: 0 }),
+    ])
+      t.is(check(wrong).verdict, 'invalid');
+  }));
+
+test('concurrent increments through the fallback have a valid history', (t) =>
+  new SdkSimulation().run(async (simulation) => {
+    const db = recordHistory(await connectToOlder(simulation));
+    await Promise.all([1, 2, 3, 4].map((by) => db.increment('k', by)));
+    await db.get('k');
+    assertValid(t, db.history);
+  }));
 
 test('a burst of increments takes one round each and stops exactly at the bound', (t) =>
   new SdkSimulation().run(async (simulation) => {
