@@ -77,6 +77,28 @@ function counters({ timeoutMs }: WorkloadOptions): Workload {
   };
 }
 
+const STOCK = 'stock';
+const STOCK_BOUNDS = { min: 0, max: 4 };
+
+/** Sends native increments: unbounded ones to totals, and bounded ones in both directions to a stock. */
+function increments({ levels, timeoutMs }: WorkloadOptions): Workload {
+  const keys = [...keysOf('total', 3), STOCK];
+  return {
+    name: 'increments',
+    keys,
+    step: async ({ client, random, label }) => {
+      const key = pick(random, keys);
+      if (random.unit() < 0.25) return client.get(key, { level: pick(random, levels), timeoutMs });
+      const [by, bounds] = key === STOCK ? [pick(random, [-1, 1]), STOCK_BOUNDS] : [pick(random, [1, 2, 5]), {}];
+      if (random.unit() < 0.8) return client.increment(key, by, { ...bounds, timeoutMs });
+      // The second call must replay the first, or take its place if that one was not applied.
+      const options = { ...bounds, timeoutMs, opId: label() };
+      await client.increment(key, by, options).catch(() => undefined);
+      return client.increment(key, by, options);
+    },
+  };
+}
+
 /** Creates, deletes and reads keys, to detect lost creates and deleted values that reappear. */
 function deletes({ levels, timeoutMs }: WorkloadOptions): Workload {
   const keys = keysOf('deleted', 16);
@@ -131,7 +153,7 @@ function bank({ timeoutMs }: WorkloadOptions): Workload {
 }
 
 /** All workloads, by their names in scenario files. */
-export const WORKLOADS = { register, counters, deletes, latency, sessions, bank } as const satisfies {
+export const WORKLOADS = { register, counters, increments, deletes, latency, sessions, bank } as const satisfies {
   readonly [name: string]: (options: WorkloadOptions) => Workload;
 };
 
