@@ -1,5 +1,7 @@
 /** The arithmetic of increments on recorded values (docs/protocol.md rule 26). It shares no code with the store. */
-import type { Operation } from './operation.js';
+import type { HistoryEvent } from '../history.js';
+
+type Operation = Omit<HistoryEvent, 'type' | 'time'> & { readonly outcome: string };
 
 /** A recorded value. Null means absent, and undefined means that the history does not show the value. */
 export type Value = string | null | undefined;

@@ -63,10 +63,10 @@ test('the checker agrees with brute force on small correct and corrupted histori
       seen[expected] += 1;
       return checkLinearizability(operations).verdict === expected;
     }),
-    { numRuns: 2000 },
+    { numRuns: 4000 },
   );
   t.log(seen);
-  t.true(seen.valid > 200 && seen.invalid > 200);
+  t.true(seen.valid > 400 && seen.invalid > 400);
 });
 
 /** The kinds of violation to inject. `known` lists random seeds that are kept as regression cases. */
