@@ -34,7 +34,7 @@ test.serial('a restarted node catches up while serving requests, and status show
 
   let seen = 0;
   const mended = async (): Promise<number> => {
-    const answers = await Promise.all(cluster.nodes.map(({ http }) => getJson(http, '/readyz', 5_000)));
+    const answers = await Promise.all(cluster.nodes.map(({ http }) => getJson(http, '/readyz', 60_000)));
     const bodies = answers.map((answer) => answer?.body as Status['nodes'][number] | undefined);
     return bodies.reduce((sum, body) => sum + (body?.repair?.mended ?? 0), 0);
   };

@@ -1,13 +1,15 @@
-/** Restores a node from a stale copy of its data folder, taken while the node was running. */
+/**
+ * Restores a node from a stale copy of its data folder, taken while the node was running. The tests run concurrently,
+ * because they mostly wait for the nodes' timers.
+ */
 import { execFile } from 'node:child_process';
 import { readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test from 'ava';
 import { copyRunningFolder } from '../../../chaos/faults/disk-losses.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
-import { FOLDER_STAMP_PERIOD_MS } from '../../../src/core/defaults.js';
 import { assertRecoversFrom } from './data-loss-scenario.js';
+import { until } from '../../until.js';
 
 const identityIn = (folder: string): string => join(folder, 'identity.json');
 const copy = (folder: string): Promise<void> => copyRunningFolder(folder, `${folder}.old`);
@@ -17,7 +19,7 @@ async function copyBack(folder: string): Promise<void> {
   await promisify(execFile)('cp', ['-a', `${folder}.old/.`, folder]);
 }
 
-test.serial('a restored folder that reuses the original inodes causes no stale reads', (t) =>
+test('a restored folder that reuses the original inodes causes no stale reads', (t) =>
   assertRecoversFrom(t, {
     prepare: copy,
     async damage(folder) {
@@ -28,28 +30,26 @@ test.serial('a restored folder that reuses the original inodes causes no stale r
       const { ino } = await stat(file, { bigint: true });
       await writeFile(file, (await readFile(file, 'utf8')).replace(/(?<="inode": ")\d+/, String(ino)));
     },
-  }),
-);
+  }));
 
-test.serial('overwriting a data folder with an old copy causes no stale reads', (t) =>
+test('overwriting a data folder with an old copy causes no stale reads', (t) =>
   assertRecoversFrom(t, {
     async prepare(folder) {
       await copy(folder);
       const copied = await readFile(identityIn(`${folder}.old`));
-      t.true(
-        await waitUntil(async () => !copied.equals(await readFile(identityIn(folder))), 6 * FOLDER_STAMP_PERIOD_MS),
+      await until(
+        async () => !copied.equals(await readFile(identityIn(folder))),
+        'the node rewrites its identity file',
       );
     },
     damage: copyBack,
-  }),
-);
+  }));
 
-test.serial('a restored folder without an identity file causes no stale reads', (t) =>
+test('a restored folder without an identity file causes no stale reads', (t) =>
   assertRecoversFrom(t, {
     prepare: copy,
     async damage(folder) {
       await copyBack(folder);
       await rm(identityIn(folder));
     },
-  }),
-);
+  }));

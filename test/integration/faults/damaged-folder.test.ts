@@ -2,8 +2,8 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
-import { startChaosCluster } from '../../../chaos/index.js';
 import { untilAnswered } from '../calls/client-helpers.js';
+import { clientOf, sharedCluster } from '../shared-cluster.js';
 
 const PLACES: Readonly<Record<string, (content: Buffer) => number>> = {
   'their first byte': () => 0,
@@ -14,11 +14,11 @@ const PLACES: Readonly<Record<string, (content: Buffer) => number>> = {
 for (const [title, placeIn] of Object.entries(PLACES))
   test.serial(`a node recovers from metadata files with a bit flipped in ${title}`, async (t) => {
     t.timeout(120_000);
-    await using cluster = await startChaosCluster({ toxiproxy: 'embedded' });
-    const client = await cluster.connect();
-    await client.put('key', 'old', { level: 'ALL' });
+    const cluster = await sharedCluster();
+    const client = await clientOf(t, cluster);
+    await untilAnswered(() => client.put(title, 'old', { level: 'ALL' }));
     await cluster.kill('n1');
-    await untilAnswered(() => client.put('key', 'new', { level: 'QUORUM' }));
+    await untilAnswered(() => client.put(title, 'new', { level: 'QUORUM' }));
     await cluster.kill('n3');
 
     const { folder } = cluster.nodes[2]!;
@@ -33,6 +33,6 @@ for (const [title, placeIn] of Object.entries(PLACES))
     await Promise.all([cluster.restart('n1'), cluster.restart('n3')]);
     await untilAnswered(() => client.put('all', 'are back', { level: 'ALL' }));
     await cluster.kill('n2');
-    const { value, receipt } = await untilAnswered(() => client.get('key', { level: 'QUORUM' }));
+    const { value, receipt } = await untilAnswered(() => client.get(title, { level: 'QUORUM' }));
     t.deepEqual([value, receipt.guarantee], ['new', 'linearizable']);
   });

@@ -5,9 +5,10 @@ import { crc32 } from 'node:zlib';
 import test from 'ava';
 import { entriesIn } from '../../../src/core/log/entry.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
-import { LAST_VALUE, assertRecoversFrom } from './data-loss-scenario.js';
+import { FIRST_VALUE, LAST_VALUE, assertRecoversFrom } from './data-loss-scenario.js';
+import { restoreStore, saveStore } from './store-copy.js';
 
-/** Corrupts a WAL file. `ends` holds the end offset of each entry, up to the last write. */
+/** Corrupts a WAL file. `ends` holds the end offset of each entry, from the first new write to the last. */
 type Damage = (log: Buffer, ends: readonly number[]) => Buffer;
 
 const flipped = (log: Buffer, at: number): Buffer => log.fill(log[at]! ^ 0xff, at, at + 1);
@@ -21,15 +22,19 @@ const DAMAGES: Readonly<Record<string, Damage>> = {
 };
 
 async function damageLog(folder: string, damage: Damage): Promise<void> {
+  await restoreStore(folder);
   const file = join(folder, 'log', '001.log');
   const log = await readFile(file);
   const entries = entriesIn(log, incarnationAt(log, 0), (bytes) => crc32(bytes));
-  const last = entries.findIndex(({ payload }) => Buffer.from(payload).includes(LAST_VALUE));
-  const ends = entries.slice(0, last + 1).map(({ end }) => end);
+  const indexOf = (value: string): number => entries.findIndex(({ payload }) => Buffer.from(payload).includes(value));
+  const ends = entries.slice(indexOf(FIRST_VALUE), indexOf(LAST_VALUE) + 1).map(({ end }) => end);
   await writeFile(file, damage(log, ends));
 }
 
+// The tests run concurrently, because they mostly wait for the nodes' timers.
 for (const [title, damage] of Object.entries(DAMAGES))
-  test.serial(`a node recovers without stale reads from a WAL with ${title}`, (t) =>
-    assertRecoversFrom(t, { damage: (folder) => damageLog(folder, damage) }),
-  );
+  test(`a node recovers without stale reads from a WAL with ${title}`, (t) =>
+    assertRecoversFrom(t, {
+      prepare: (_, cluster) => saveStore(cluster, 'n3'),
+      damage: (folder) => damageLog(folder, damage),
+    }));

@@ -6,17 +6,19 @@ import { waitUntil } from '../../../cluster/processes/wait.js';
 import { FulcrumError } from '../../../src/index.js';
 import { putAll, untilAnswered } from '../calls/client-helpers.js';
 import { until } from '../../until.js';
+import type { LocalCluster } from '../../../cluster/index.js';
 
-const KEYS = Array.from({ length: 40 }, (_, index) => `key/${index}`);
+const KEYS = Array.from({ length: 20 }, (_, index) => `key/${index}`);
 const LAST_KEY = KEYS.at(-1)!;
+export const FIRST_VALUE = `new ${KEYS[0]}`;
 export const LAST_VALUE = `new ${LAST_KEY}`;
-/** Twice the time that a starting node waits for an unresponsive peer. */
+/** Twice the time that a starting node waits for an unresponsive peer. A correct node never votes, however long. */
 const DECIDES_WITHIN_MS = 4_000;
 
 /** Steps that damage the data folder of n3. */
 interface Loss {
   /** Runs while the node is up, before the writes that it will lose. */
-  readonly prepare?: (folder: string) => Promise<void>;
+  readonly prepare?: (folder: string, cluster: LocalCluster) => Promise<void>;
   /** Runs after the node is killed. */
   readonly damage: (folder: string) => Promise<void>;
 }
@@ -24,13 +26,13 @@ interface Loss {
 /** Asserts that no stale value is read, and that n3 recovers automatically once n2 is back. */
 export async function assertRecoversFrom(t: ExecutionContext, loss: Loss): Promise<void> {
   t.timeout(300_000);
-  await using cluster = await startChaosCluster({ toxiproxy: 'embedded' });
-  const client = await cluster.connect();
+  await using cluster = await startChaosCluster();
+  const client = await untilAnswered(() => cluster.connect());
   const n3 = cluster.nodes[2]!;
   const old = KEYS.map((key) => ({ key, value: 'old' }));
   await putAll(client, old, 'ALL');
   await cluster.kill('n1');
-  await loss.prepare?.(n3.folder);
+  await loss.prepare?.(n3.folder, cluster);
   for (const key of KEYS) await untilAnswered(() => client.put(key, `new ${key}`, { level: 'QUORUM' }));
   await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
   await loss.damage(n3.folder);

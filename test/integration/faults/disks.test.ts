@@ -6,11 +6,11 @@ import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { Level } from 'level';
 import { rollbackDisk } from '../../../chaos/index.js';
-import { startCluster, type LocalCluster } from '../../../cluster/index.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
+import { type LocalCluster } from '../../../cluster/index.js';
 import { FulcrumError, type Client } from '../../../src/index.js';
 import { putAll, refusal, connectToNode, untilAnswered } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
+import { until } from '../../until.js';
 
 const NODE_PROCESS = fileURLToPath(new URL('../../../src/bin/node-process.js', import.meta.url));
 const CLI = fileURLToPath(new URL('../../../src/bin/cli.js', import.meta.url));
@@ -23,15 +23,9 @@ interface Started {
   readonly folder: string;
 }
 
-/** Starts a dedicated cluster, for tests that may leave n3 unable to restart. */
-async function start(t: ExecutionContext): Promise<Started> {
-  const cluster = await startCluster();
-  t.teardown(() => cluster.stop());
-  return filled(t, cluster);
-}
-
 /** Writes 100 values to all three nodes. */
-async function filled(t: ExecutionContext, cluster: LocalCluster): Promise<Started> {
+async function start(t: ExecutionContext): Promise<Started> {
+  const cluster = await sharedCluster();
   const client = await clientOf(t, cluster);
   const entries = Array.from({ length: 100 }, (_, index) => ({ key: `key/${index}`, value: index }));
   await putAll(client, entries, 'ALL');
@@ -49,7 +43,7 @@ async function nothingIsLost(t: ExecutionContext, { cluster }: Started): Promise
     t.is((await untilAnswered(() => one.get(`key/${index}`, { level: 'ONE' }))).value, index);
 }
 
-/** Asserts that n3 votes again and that acknowledged writes are readable with either other node down. */
+/** Asserts that n3 votes again and that acknowledged writes are readable with either other node paused. */
 async function assertRecovered(
   t: ExecutionContext,
   started: Started,
@@ -57,13 +51,13 @@ async function assertRecovered(
 ): Promise<void> {
   const { cluster, client } = started;
   await untilAnswered(() => client.put('all', 'are back', { level: 'ALL' }));
-  for (const dead of ['n1', 'n2']) {
-    await cluster.kill(dead);
+  for (const absent of ['n1', 'n2']) {
+    await cluster.pause(absent);
     for (const [key, value] of Object.entries({ 'key/7': 7, 'key/93': 93, ...values })) {
       const read = await untilAnswered(() => client.get(key, { level: 'QUORUM' }));
-      t.deepEqual([read.value, read.receipt.guarantee], [value, 'linearizable'], `${key} without ${dead}`);
+      t.deepEqual([read.value, read.receipt.guarantee], [value, 'linearizable'], `${key} without ${absent}`);
     }
-    await cluster.restart(dead);
+    await cluster.resume(absent);
     await untilAnswered(() => client.put('all', 'are back', { level: 'ALL' }));
   }
   await nothingIsLost(t, started);
@@ -86,8 +80,8 @@ test.serial('a node restored from a stale disk copy recovers missing writes befo
   const { cluster, client, folder } = started;
   const copy = rollbackDisk(cluster, 'n3');
   await copy.inject();
-  await client.put('later', 'than the copy', { level: 'ALL' });
-  await client.put('key/7', 7, { level: 'ALL' });
+  await untilAnswered(() => client.put('later', 'than the copy', { level: 'ALL' }));
+  await untilAnswered(() => client.put('key/7', 7, { level: 'ALL' }));
   await copy.heal();
   await assertRecovered(t, started, { later: 'than the copy' });
   t.regex(await readNodeLog(folder), /log ended at entry \d+ at startup, but node n[12] had seen entry \d+/);
@@ -120,7 +114,7 @@ test.serial('a node that finds a corrupt record logs its key, exits, and recover
   // LevelDB's own checksums are valid, so the node finds the damage only when it reads the record.
   await cluster.restart('n3');
   await refusal(client.get('key/7', { level: 'ALL' }));
-  t.true(await waitUntil(() => !cluster.nodes.find(({ id }) => id === 'n3')!.running, 30_000));
+  await until(() => !cluster.nodes.find(({ id }) => id === 'n3')!.running);
   t.regex(await readNodeLog(folder), /The record of key \\"key\/7\\" .* is damaged/);
   await othersServe(t, client);
   await cluster.restart('n3');
@@ -128,7 +122,7 @@ test.serial('a node that finds a corrupt record logs its key, exits, and recover
 });
 
 test.serial('a second process cannot open a data folder that a running node is using', async (t) => {
-  const { cluster, client } = await filled(t, await sharedCluster());
+  const { cluster, client } = await start(t);
   const second = spawn(process.execPath, [CLI, 'node', '--config', cluster.file, '--id', 'n3', '--json'], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
@@ -137,7 +131,7 @@ test.serial('a second process cannot open a data folder that a running node is u
   const [code] = (await once(second, 'close')) as [number];
   t.is(code, 3);
   t.regex(said, /in use by another process, probably a node that is still running. Nothing was changed/);
-  t.is((await client.put('both', 'are here', { level: 'ALL' })).receipt.acks, 3);
+  t.is((await untilAnswered(() => client.put('both', 'are here', { level: 'ALL' }))).receipt.acks, 3);
 });
 
 /** Runs Node.js with file permissions enforced, even if the tests run as root. */
@@ -150,7 +144,7 @@ function spawnUnprivileged(args: readonly string[]): ChildProcessWithoutNullStre
 }
 
 test.serial('a node refuses to start on a read-only data folder and keeps its data', async (t) => {
-  const started = await filled(t, await sharedCluster());
+  const started = await start(t);
   const { cluster, client, folder } = started;
   await cluster.kill('n3');
   await forEachPath(join(folder, '..'), (path) => chmod(path, 0o555));

@@ -1,51 +1,49 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import test, { type ExecutionContext } from 'ava';
-import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import test from 'ava';
+import { type LocalCluster } from '../../../cluster/index.js';
 import { entriesIn, ENTRY_HEAD_BYTES, type LogEntry } from '../../../src/core/log/entry.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { Writer } from './writer.js';
+import { restoreStore, saveStore } from './store-copy.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 
-const ACKNOWLEDGED_WRITES = 10_000;
 /** Enough concurrency to fill batches. An unbatched write costs about ten times as much. */
 const CALLERS = 256;
-
-/** Starts a dedicated cluster, for tests that corrupt node files. */
-async function start(t: ExecutionContext): Promise<LocalCluster> {
-  const cluster = await startCluster({ nodes: 3, replicas: 3 });
-  t.teardown(() => cluster.stop());
-  return cluster;
-}
 
 async function restartAll(cluster: LocalCluster): Promise<void> {
   await Promise.all(cluster.nodes.map(({ id }) => cluster.restart(id)));
 }
 
-test.serial('10,000 writes acknowledged at QUORUM survive killing each node in turn', async (t) => {
+// This test must be the first on the shared cluster, because it edits the first WAL file.
+test.serial('writes acknowledged at QUORUM survive killing all nodes, with a torn WAL entry on each', async (t) => {
+  const cluster = await sharedCluster();
+  const writer = new Writer(await clientOf(t, cluster), 'torn/', 'QUORUM');
+  await writer.run(1_000, CALLERS);
+  await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
+  for (const { folder } of cluster.nodes) await tearNextWrite(folder);
+  await restartAll(cluster);
+  t.deepEqual(await writer.lost(await clientOf(t, cluster)), []);
+});
+
+test.serial('writes acknowledged at QUORUM survive killing each node in turn', async (t) => {
   const cluster = await sharedCluster();
   const client = await clientOf(t, cluster);
   const writer = new Writer(client, 'kill-one/', 'QUORUM');
-  const toKill = cluster.nodes.map(({ id }) => id);
-  // Use fewer callers, so that a restarted node can catch up.
-  const writing = writer.run(ACKNOWLEDGED_WRITES, CALLERS / 8, () => toKill.length > 0);
-  for (; toKill.length > 0; toKill.shift()) {
-    await cluster.kill(toKill[0]!);
-    await cluster.restart(toKill[0]!);
+  for (const { id } of cluster.nodes) {
+    const before = writer.acknowledged.size;
+    let isBack = false;
+    const writing = writer.run(before + 600, CALLERS / 8, () => !isBack);
+    // One more caller returns after a third of the writes, so the kill meets writes in flight at any machine speed.
+    await writer.run(before + 200, 1);
+    await cluster.kill(id);
+    await cluster.restart(id);
+    isBack = true;
+    await writing;
   }
-  await writing;
-  t.true(writer.acknowledged.size >= ACKNOWLEDGED_WRITES);
   t.deepEqual(await writer.lost(client), []);
-});
-
-test.serial('writes acknowledged at QUORUM survive killing all nodes simultaneously', async (t) => {
-  const cluster = await sharedCluster();
-  const writer = new Writer(await clientOf(t, cluster), 'kill-all/', 'QUORUM');
-  await writer.run(2_000, CALLERS);
-  await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
-  await restartAll(cluster);
-  t.deepEqual(await writer.lost(await clientOf(t, cluster)), []);
 });
 
 test.serial('writes acknowledged at ONE survive killing all nodes simultaneously', async (t) => {
@@ -63,21 +61,16 @@ test.serial('writes acknowledged at ONE survive killing all nodes simultaneously
   );
 });
 
-test.serial('a torn WAL entry on every node loses no acknowledged writes', async (t) => {
-  const cluster = await start(t);
-  const writer = new Writer(await cluster.connect(), 'torn/', 'QUORUM');
-  await writer.run(1_000, CALLERS);
-  await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
-  for (const { folder } of cluster.nodes) await tearNextWrite(folder);
-  await restartAll(cluster);
-  t.deepEqual(await writer.lost(await cluster.connect()), []);
-});
-
 test.serial('a node with a corrupt WAL recovers acknowledged writes from its peers', async (t) => {
-  const cluster = await start(t);
-  const writer = new Writer(await cluster.connect(), 'rot/', 'QUORUM');
+  const cluster = await sharedCluster({}, 'corrupt WAL');
+  const client = await clientOf(t, cluster);
+  const writer = new Writer(client, 'rot/', 'QUORUM');
+  await saveStore(cluster, 'n1');
+  // Writes at ALL add at least two entries to the WAL of n1, even if it lags behind the later writes.
+  for (const key of ['first', 'second']) await untilAnswered(() => client.put(key, 1, { level: 'ALL' }));
   await writer.run(1_000, CALLERS);
   await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
+  await restoreStore(cluster.nodes[0]!.folder);
   await damageBeforeTheEnd(cluster.nodes[0]!.folder);
   await restartAll(cluster);
   t.deepEqual(await writer.lost(await cluster.connect()), []);

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { type LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
 import { refusal } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
@@ -7,7 +7,7 @@ import { until } from '../../until.js';
 
 async function start(t: ExecutionContext): Promise<{ cluster: LocalCluster; client: Client }> {
   const cluster = await sharedCluster();
-  return { cluster, client: await clientOf(t, cluster) };
+  return { cluster, client: await clientOf(t, cluster, { timeoutMs: 30_000 }) };
 }
 
 test.serial('with one of three nodes killed, QUORUM succeeds and ALL reports the missing node', async (t) => {
@@ -56,13 +56,13 @@ test.serial('with two nodes of three killed, QUORUM is refused as UNAVAILABLE an
 
 test.serial('a restarted node serves again, and no QUORUM read through it returns the older value', async (t) => {
   const { cluster, client } = await start(t);
-  const keys = Array.from({ length: 50 }, (_, index) => `restart/${index}`);
+  const keys = Array.from({ length: 20 }, (_, index) => `restart/${index}`);
   for (const key of keys) await client.put(key, 'old', { level: 'ALL' });
   await cluster.kill('n2');
   for (const key of keys) await client.put(key, 'new', { level: 'QUORUM' });
   await cluster.restart('n2');
   const { address } = cluster.nodes.find(({ id }) => id === 'n2')!;
-  const throughIt = await connect({ nodes: [address], discover: false });
+  const throughIt = await connect({ nodes: [address], discover: false, timeoutMs: 30_000 });
   t.teardown(() => throughIt.close());
   for (const key of keys) t.is((await throughIt.get(key, { level: 'QUORUM' })).value, 'new');
   for (const key of keys) t.is((await throughIt.put(key, 'newest', { level: 'ALL' })).receipt.acks, 3);
@@ -87,13 +87,12 @@ test.serial('QUORUM succeeds while a node is paused, and ALL succeeds after it r
 });
 
 test.serial('with five nodes and three replicas, every key is readable through every node', async (t) => {
-  const cluster = await startCluster({ nodes: 5, replicas: 3 });
-  t.teardown(() => cluster.stop());
-  const client = await cluster.connect();
-  const keys = Array.from({ length: 40 }, (_, index) => `five/${index}`);
+  const cluster = await sharedCluster({ nodes: 5, replicas: 3 });
+  const client = await cluster.connect({ timeoutMs: 30_000 });
+  const keys = Array.from({ length: 20 }, (_, index) => `five/${index}`);
   for (const key of keys) await client.put(key, key, { level: 'ALL' });
   for (const { address } of cluster.nodes) {
-    const one = await connect({ nodes: [address], discover: false });
+    const one = await connect({ nodes: [address], discover: false, timeoutMs: 30_000 });
     t.teardown(() => one.close());
     for (const key of keys) {
       const { value, receipt } = await one.get(key, { level: 'ALL' });

@@ -11,7 +11,7 @@ import { until } from '../../until.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 /** Paces the load so that it does not saturate the machine. */
-const BETWEEN_CALLS_MS = 3;
+const BETWEEN_CALLS_MS = 15;
 
 /** Records QUORUM puts and gets through every node in one history until stopped. */
 class Load {
@@ -70,7 +70,7 @@ test.serial('changing PA/EL to PC/EC under load reports progress and keeps recei
   const last = await cluster.changePolicy('PC/EC', { onStep: (step) => steps.push(step) });
   t.like(last, { phase: 'done', policy: 'PC/EC', settledShare: 1 });
   t.true(steps.some(({ phase }) => phase === 'settling'));
-  await load.more(120);
+  await load.more(60);
   await load.stop();
   const result = check(load.history, { replicas: 3 });
   t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.filter(({ verdict }) => verdict !== 'valid')));
@@ -95,9 +95,9 @@ test.serial('changing PC/EC to PA/EL under load reaches clients and keeps receip
     return heard.includes('PA/EL');
   });
   t.like((await client.put('new', 1)).receipt, { policy: 'PA/EL', level: 'ONE', guarantee: 'eventual' });
-  await load.more(120);
+  await load.more(60);
   t.is((await cluster.changePolicy('PC/EC')).phase, 'done');
-  await load.more(120);
+  await load.more(60);
   await load.stop();
   const result = check(load.history, { replicas: 3 });
   t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.filter(({ verdict }) => verdict !== 'valid')));

@@ -1,35 +1,23 @@
 /** Network partitions between real node processes. */
 import test, { type ExecutionContext } from 'ava';
 import type { ChaosCluster } from '../../../chaos/index.js';
-import { getJson } from '../../../cluster/processes/http-json.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
-import { connect, FulcrumError, type Client } from '../../../src/index.js';
+import { connect, type Client } from '../../../src/index.js';
 import { sharedChaosCluster } from '../shared-cluster.js';
-
-const WAIT_MS = 30_000;
+import { readinessAt } from '../../../cluster/processes/readiness.js';
+import { refusal } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 
 /** A client that knows one node only, through that node's proxy. */
 async function clientOf(t: ExecutionContext, cluster: ChaosCluster, id: string): Promise<Client> {
   const { address } = cluster.nodes.find((node) => node.id === id)!;
-  const client = await connect({ nodes: [address], discover: false, breaker: false });
+  const client = await connect({ nodes: [address], discover: false, breaker: false, timeoutMs: 30_000 });
   t.teardown(() => client.close());
   return client;
 }
 
 async function reaches(cluster: ChaosCluster, from: string, to: string): Promise<boolean | undefined> {
   const { http } = cluster.nodes.find((node) => node.id === from)!;
-  const body = (await getJson(http, '/readyz'))?.body as { peers: { id: string; reachable: boolean }[] };
-  return body.peers.find(({ id }) => id === to)?.reachable;
-}
-
-async function refusal(run: Promise<unknown>): Promise<FulcrumError> {
-  try {
-    await run;
-  } catch (error) {
-    if (error instanceof FulcrumError) return error;
-    throw error;
-  }
-  throw new Error('the call succeeded');
+  return (await readinessAt(http))?.peers.find(({ id }) => id === to)?.reachable;
 }
 
 test.serial('in a partition the majority serves requests, and the minority rejects them until it heals', async (t) => {
@@ -42,7 +30,7 @@ test.serial('in a partition the majority serves requests, and the minority rejec
   t.is((await majority.get('key')).value, 'during');
 
   const noticed = async (): Promise<boolean> => (await reaches(cluster, 'n1', 'n2')) === false;
-  t.true(await waitUntil(async () => (await noticed()) && (await reaches(cluster, 'n1', 'n3')) === false, WAIT_MS));
+  await until(async () => (await noticed()) && (await reaches(cluster, 'n1', 'n3')) === false);
   for (const call of [minority.put('key', 'lost'), minority.get('key')]) {
     const error = await refusal(call);
     t.is(error.code, 'UNAVAILABLE');
@@ -63,15 +51,19 @@ test.serial('a one-way partition is detected at both ends and affects no other l
   await cluster.partition('n1 > n2');
   const cut = (await cluster.toxics()).map(({ from, to }) => `${from} > ${to}`);
   t.deepEqual(cut, ['n1 > n2']);
-  t.true(
-    await waitUntil(
-      async () => (await reaches(cluster, 'n1', 'n2')) === false && (await reaches(cluster, 'n2', 'n1')) === false,
-      WAIT_MS,
-    ),
-  );
-  for (const id of ['n1', 'n2']) t.true(await reaches(cluster, id, 'n3'));
-  for (const id of ['n1', 'n2']) t.true(await reaches(cluster, 'n3', id));
-  const client = await cluster.connect();
+  const links = [
+    ['n1', 'n2', false],
+    ['n2', 'n1', false],
+    ['n1', 'n3', true],
+    ['n2', 'n3', true],
+    ['n3', 'n1', true],
+    ['n3', 'n2', true],
+  ] as const;
+  await until(async () => {
+    const matches = links.map(async ([from, to, isUp]) => (await reaches(cluster, from, to)) === isUp);
+    return (await Promise.all(matches)).every(Boolean);
+  }, 'only the links between n1 and n2 are down');
+  const client = await cluster.connect({ timeoutMs: 30_000 });
   t.teardown(() => client.close());
   t.is((await client.put('key', 1)).receipt.guarantee, 'linearizable');
   await cluster.heal();

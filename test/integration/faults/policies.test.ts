@@ -1,10 +1,13 @@
 import test, { type ExecutionContext } from 'ava';
-import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
+import { type ChaosCluster } from '../../../chaos/index.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { Client, FulcrumError, Policy } from '../../../src/index.js';
 import { refusal, connectToNode, untilAnswered, untilMissing } from '../calls/client-helpers.js';
 import { sharedChaosCluster } from '../shared-cluster.js';
 import { until } from '../../until.js';
+import { assertLedgerIsComplete } from './conflict-ledger.js';
+import { assertDivergenceWarning } from './divergence-warning.js';
+import { assertLastWriteWins } from './write-order.js';
 
 const N1_ALONE = 'n1 | n2 n3';
 
@@ -46,15 +49,24 @@ async function agree(t: ExecutionContext, { cluster }: Sides, key: string): Prom
   return value;
 }
 
-for (const policy of ['PC/EC', 'PC/EL'] as const) {
-  test.serial(
+const refusesInMinority = test.macro({
+  title: (_, policy: Policy) =>
     `${policy}: in full and one-way partitions the minority rejects calls and the majority serves them`,
-    async (t) => {
-      const sides = await start(t, policy);
-      for (const cut of [N1_ALONE, 'n2 n3 > n1', 'n1 > n2 n3']) await minorityRefuses(t, sides, policy, cut);
-    },
-  );
-}
+  async exec(t, policy: Policy) {
+    const sides = await start(t, policy);
+    const cuts = [N1_ALONE, 'n2 n3 > n1', 'n1 > n2 n3'];
+    for (const cut of cuts) await minorityRefuses(t, sides, policy, cut);
+    // Convergence takes an anti-entropy period, so the keys of all cuts share one wait.
+    for (const cut of cuts) t.is(await agree(t, sides, `key of ${cut}`), 'after', cut);
+    // Low-latency (EL) policies write without reading the previous version, so even sequential writes may be listed as
+    // possible conflicts.
+    const { conflicts } = await sides.cluster.conflicts();
+    t.deepEqual(
+      conflicts.filter(({ certain }) => certain),
+      [],
+    );
+  },
+});
 
 async function minorityRefuses(t: ExecutionContext, sides: Sides, policy: Policy, cut: string): Promise<void> {
   const { cluster, minority, majority } = sides;
@@ -77,50 +89,40 @@ async function minorityRefuses(t: ExecutionContext, sides: Sides, policy: Policy
   t.is(written.receipt.guarantee, policy === 'PC/EC' ? 'linearizable' : 'quorum', cut);
   t.is((await untilAnswered(() => majority.get(key, { level: 'QUORUM' }))).value, 'after', cut);
   await cluster.heal();
-  t.is(await agree(t, sides, key), 'after', cut);
-  // Low-latency (EL) policies write without reading the previous version, so even sequential writes may be listed as
-  // possible conflicts.
-  const { conflicts } = await cluster.conflicts();
-  t.deepEqual(
-    conflicts.filter(({ certain }) => certain),
-    [],
-    cut,
-  );
 }
 
-for (const policy of ['PA/EC', 'PA/EL'] as const) {
-  test.serial(
+const servesBothSides = test.macro({
+  title: (_, policy: Policy) =>
     `${policy}: both sides of a partition serve calls with accurate receipts and converge afterwards`,
-    async (t) => {
-      const sides = await start(t, policy);
-      const { cluster, minority, majority } = sides;
-      await minority.put('key', 'before', { level: 'ALL' });
-      await cluster.partition(N1_ALONE);
-      await untilMissing(2, () => minority.put('warm', 'up', { level: 'QUORUM' }));
-      const write = await minority.put('key', 'alone', { level: 'QUORUM' });
-      t.like(write.receipt, { policy, degraded: true, guarantee: 'eventual', acks: 1, hinted: 0, rounds: 0 });
-      t.deepEqual([...write.receipt.missing].sort(), ['n2', 'n3']);
-      const read = await minority.get('key', { level: 'QUORUM' });
-      t.is(read.value, 'alone');
-      t.like(read.receipt, { degraded: true, guarantee: 'eventual' });
-      for (const call of [
-        minority.compareAndSet('key', 'mine', { expect: write.version }),
-        minority.create('new', 'mine'),
-        minority.put('key', 'named', { opId: 'a name', level: 'QUORUM' }),
-      ]) {
-        const error = await refusal(call);
-        t.like(error, { code: 'UNAVAILABLE', definite: true }, error.message);
-        t.regex(error.message, /majority/);
-      }
-      const other = await untilAnswered(() => majority.put('key', 'together', { level: 'QUORUM' }));
-      t.like(other.receipt, { degraded: false, guarantee: policy === 'PA/EC' ? 'linearizable' : 'quorum' });
-      t.deepEqual([...other.receipt.missing], ['n1']);
-      await cluster.heal();
-      t.true(['alone', 'together'].includes(String(await agree(t, sides, 'key'))));
-      await goesOnWithOnePausedAndTwoKilled(t, sides);
-    },
-  );
-}
+  async exec(t, policy: Policy) {
+    const sides = await start(t, policy);
+    const { cluster, minority, majority } = sides;
+    await untilAnswered(() => minority.put('key', 'before', { level: 'ALL' }));
+    await cluster.partition(N1_ALONE);
+    await untilMissing(2, () => minority.put('warm', 'up', { level: 'QUORUM' }));
+    const write = await minority.put('key', 'alone', { level: 'QUORUM' });
+    t.like(write.receipt, { policy, degraded: true, guarantee: 'eventual', acks: 1, hinted: 0, rounds: 0 });
+    t.deepEqual([...write.receipt.missing].sort(), ['n2', 'n3']);
+    const read = await minority.get('key', { level: 'QUORUM' });
+    t.is(read.value, 'alone');
+    t.like(read.receipt, { degraded: true, guarantee: 'eventual' });
+    for (const call of [
+      minority.compareAndSet('key', 'mine', { expect: write.version }),
+      minority.create('new', 'mine'),
+      minority.put('key', 'named', { opId: 'a name', level: 'QUORUM' }),
+    ]) {
+      const error = await refusal(call);
+      t.like(error, { code: 'UNAVAILABLE', definite: true }, error.message);
+      t.regex(error.message, /majority/);
+    }
+    const other = await untilAnswered(() => majority.put('key', 'together', { level: 'QUORUM' }));
+    t.like(other.receipt, { degraded: false, guarantee: policy === 'PA/EC' ? 'linearizable' : 'quorum' });
+    t.deepEqual([...other.receipt.missing], ['n1']);
+    await cluster.heal();
+    t.true(['alone', 'together'].includes(String(await agree(t, sides, 'key'))));
+    await goesOnWithOnePausedAndTwoKilled(t, sides);
+  },
+});
 
 async function goesOnWithOnePausedAndTwoKilled(t: ExecutionContext, { cluster, minority }: Sides): Promise<void> {
   await cluster.pause('n3');
@@ -137,15 +139,43 @@ async function goesOnWithOnePausedAndTwoKilled(t: ExecutionContext, { cluster, m
   t.is((await minority.get('key', { level: 'QUORUM' })).value, 'alone');
 }
 
+const listsConflicts = test.macro({
+  title: (_, policy: Policy) =>
+    `${policy}: each write acknowledged in a partition survives, is superseded or is in the conflict ledger`,
+  exec: async (t, policy: Policy) => assertLedgerIsComplete(t, await sharedChaosCluster({ policy })),
+});
+
+const warnsOfDivergence = test.macro({
+  title: (_, policy: Policy, warns: boolean) =>
+    `${policy}: mayDiverge is ${warns} while a replica is unreachable, and false afterwards`,
+  exec: async (t, policy: Policy, warns: boolean) =>
+    assertDivergenceWarning(t, await sharedChaosCluster({ policy }), warns),
+});
+
+// The tests of one policy are adjacent, because they share a cluster.
+test.serial(refusesInMinority, 'PC/EC');
+test.serial(warnsOfDivergence, 'PC/EC', false);
+
+test.serial(refusesInMinority, 'PC/EL');
+
+test.serial(listsConflicts, 'PA/EL');
+test.serial(servesBothSides, 'PA/EL');
+
+test.serial(listsConflicts, 'PA/EC');
+test.serial(warnsOfDivergence, 'PA/EC', true);
+test.serial('PA/EC: the last write wins after a partition, whichever side made it', async (t) =>
+  assertLastWriteWins(t, await sharedChaosCluster({ policy: 'PA/EC' })),
+);
+test.serial(servesBothSides, 'PA/EC');
+
 test.serial('PA/EC: fallback nodes store hints and hand them off when the home replicas return', async (t) => {
-  const cluster = await startChaosCluster({ policy: 'PA/EC', nodes: 5 });
-  t.teardown(() => cluster.stop());
+  const cluster = await sharedChaosCluster({ policy: 'PA/EC', nodes: 5 });
   const ids = cluster.nodes.map(({ id }) => id);
   const ring = new Ring({ nodes: ids, replicas: 3 });
   const replicas = ring.replicasOf('key');
   const [first, ...gone] = replicas as [string, string, string];
   const client = await connectToNode(t, cluster.nodes.find(({ id }) => id === first)!.address);
-  await client.put('key', 'before', { level: 'ALL' });
+  await untilAnswered(() => client.put('key', 'before', { level: 'ALL' }));
   for (const id of gone) await cluster.kill(id);
   await until(async () => {
     const { receipt } = await untilAnswered(() => client.put('key', 'hinted', { level: 'QUORUM' }));

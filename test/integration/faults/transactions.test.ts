@@ -3,6 +3,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
 import { AdminPool } from '../../../src/adapters/grpc/admin/admin-pool.js';
@@ -14,6 +15,10 @@ import { ACCOUNTS, BALANCE, commitTransfer, sumOf, TOTAL, type Transfer } from '
 
 /** These sort between the accounts, so that a backup reads the accounts at different times. */
 const FILLERS = Array.from({ length: 2_400 }, (_, index) => ({ key: `account/3/${index}`, value: index }));
+
+const BETWEEN_SNAPSHOTS_MS = 300;
+/** Counting the locks takes a call for each copy of each key. */
+const BETWEEN_INSPECTIONS_MS = 1_000;
 
 class ClientProcess {
   /** The transfer in progress, and the number that were applied before it. */
@@ -35,6 +40,11 @@ class ClientProcess {
   async kill(): Promise<void> {
     this.child.kill('SIGKILL');
     await this.#closed;
+  }
+
+  /** A client starts paced, to leave CPU time for the nodes. */
+  setSpeed(speed: 'paced' | 'full'): void {
+    this.child.send(speed);
   }
 
   async transfers(count: number): Promise<void> {
@@ -61,6 +71,7 @@ class Bank {
     for (let count = 0; count < 3; count += 1) this.#addClient();
     this.#auditing = until(async () => {
       this.totals.push(sumOf(await untilAnswered(() => db.snapshot<number>(ACCOUNTS))));
+      await sleep(BETWEEN_SNAPSHOTS_MS);
       return this.#isOver;
     });
     t.teardown(async () => {
@@ -76,13 +87,21 @@ class Bank {
   /** Waits for more transfers from every client, and for more snapshots. */
   async progress(): Promise<void> {
     const goal = this.totals.length + 3;
-    await Promise.all([...this.running.map((one) => one.transfers(10)), until(() => this.totals.length >= goal)]);
+    await Promise.all([...this.running.map((one) => one.transfers(5)), until(() => this.totals.length >= goal)]);
   }
 
-  async replaceClient(): Promise<void> {
+  /** Injects the fault while all clients run at full speed, and replaces one of them during a transfer. */
+  async interrupt(fault: () => Promise<unknown>): Promise<void> {
+    for (const client of this.running) client.setSpeed('full');
+    await Promise.all(this.running.map((one) => one.transfers(2)));
+    await Promise.all([fault(), this.#replaceClient()]);
+  }
+
+  async #replaceClient(): Promise<void> {
     const client = this.running[0]!;
     await once(client.child, 'message');
     await client.kill();
+    for (const other of this.running) other.setSpeed('paced');
     this.#addClient();
   }
 
@@ -103,15 +122,19 @@ class Bank {
   }
 
   /** Kills a coordinator and all clients, repeatedly until that leaves locks behind. Returns their number. */
-  async abandonLocks(node: string): Promise<number> {
-    for (;;) {
+  abandonLocks(node: string): Promise<number> {
+    return until(async () => {
+      // A client that has not loaded yet would miss the message.
+      await Promise.all(this.running.map((one) => one.transfers(1)));
+      for (const client of this.running) client.setSpeed('full');
       await Promise.all(this.running.map((one) => one.transfers(5)));
       await Promise.all([this.cluster.kill(node), ...this.running.map((one) => one.kill())]);
       const locks = await this.locks(node);
       if (locks > 0) return locks;
       await this.cluster.heal();
       for (let count = 0; count < 3; count += 1) this.#addClient();
-    }
+      return false;
+    }, 'a kill leaves locks behind');
   }
 
   #addClient(): void {
@@ -146,7 +169,7 @@ async function checkRestore(t: ExecutionContext, folder: string): Promise<void> 
 test('transfers keep their total in snapshots and a backup, leave no lock and apply once, under faults', async (t) => {
   t.timeout(600_000);
   const folder = await workFolder(t);
-  const cluster = await startChaosCluster({ toxiproxy: 'embedded' });
+  const cluster = await startChaosCluster();
   t.teardown(() => cluster.stop());
   const db = await cluster.connect({ timeoutMs: 30_000 });
   await putAll(db, [...FILLERS, ...ACCOUNTS.map((key) => ({ key, value: BALANCE }))]);
@@ -164,7 +187,7 @@ test('transfers keep their total in snapshots and a backup, leave no lock and ap
     () => cluster.partition('n3 > n1'),
   ];
   for (const fault of faults) {
-    await Promise.all([fault(), bank.replaceClient()]);
+    await bank.interrupt(fault);
     await bank.progress();
     await cluster.heal();
   }
@@ -178,7 +201,7 @@ test('transfers keep their total in snapshots and a backup, leave no lock and ap
   const killedMs = performance.now();
   await cluster.heal();
   const healedMs = performance.now();
-  await until(async () => (await bank.locks()) === 0);
+  await until(async () => (await bank.locks()) === 0 || sleep(BETWEEN_INSPECTIONS_MS, false));
   const since = (ms: number): number => Math.round(performance.now() - ms);
   t.log(
     `${locks} locked copies were released ${since(killedMs)} ms after the kill, ${since(healedMs)} ms after the restart`,

@@ -1,5 +1,5 @@
-import test from 'ava';
-import { startChaosCluster } from '../../../chaos/index.js';
+import type { ExecutionContext } from 'ava';
+import type { ChaosCluster } from '../../../chaos/index.js';
 import { BALLOT_LAG_MAX_MS } from '../../../src/core/defaults.js';
 import type { Client } from '../../../src/index.js';
 import { connectToNode, untilAnswered, untilMissing } from '../calls/client-helpers.js';
@@ -15,7 +15,8 @@ interface LaterRequest {
   readonly survivor: string | undefined;
 }
 
-test('PA/EC: the last write wins after a partition, whichever side made it', async (t) => {
+/** The cluster must have policy PA/EC. */
+export async function assertLastWriteWins(t: ExecutionContext, cluster: ChaosCluster): Promise<void> {
   const requests: readonly LaterRequest[] = [
     { name: 'put', send: (db, key) => db.put(key, 'later'), survivor: 'later' },
     { name: 'update', send: (db, key) => db.update(key, () => 'later'), survivor: 'later' },
@@ -30,8 +31,6 @@ test('PA/EC: the last write wins after a partition, whichever side made it', asy
   const cases = requests.flatMap((request) =>
     Array.from({ length: KEYS_PER_REQUEST }, (_, index) => ({ ...request, key: `${request.name} ${index}` })),
   );
-  const cluster = await startChaosCluster({ policy: 'PA/EC' });
-  t.teardown(() => cluster.stop());
   const clients = await Promise.all(cluster.addresses.map((address) => connectToNode(t, address)));
   const [minority, majority] = [clients[0]!, clients[1]!];
   await Promise.all(cases.map(({ key }) => untilAnswered(() => majority.put(key, 'first', { level: 'ALL' }))));
@@ -54,4 +53,4 @@ test('PA/EC: the last write wins after a partition, whichever side made it', asy
     });
     t.is(values[0], survivor, key);
   }
-});
+}
