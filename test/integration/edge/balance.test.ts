@@ -1,15 +1,13 @@
 /** `fulcrum balance` as a process, in front of real nodes and stub backends. */
 import test, { type ExecutionContext } from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { L4Event, L4Stats } from '../../../src/edge/balancer/l4-balancer.js';
 import type { L4NodeStats } from '../../../src/edge/balancer/l4-node.js';
 import { connect, type Client } from '../../../src/index.js';
 import { call, echoUpperCase, startNode } from '../../edge/balancer/l4-rig.js';
 import { untilAnswered } from '../calls/client-helpers.js';
 import { RunningCli } from '../cli/run-cli.js';
-
-const DEADLINE_MS = 60_000;
+import { until } from '../../until.js';
 
 type Line =
   | L4Event
@@ -30,9 +28,7 @@ function linesOf({ out }: { readonly out: string }): Line[] {
 
 async function lineOf<E extends Line['event']>(cli: RunningCli, event: E): Promise<Extract<Line, { event: E }>> {
   const found = (): Line | undefined => linesOf(cli).find((line) => line.event === event);
-  if (!(await waitUntil(() => found() !== undefined, DEADLINE_MS)))
-    throw new Error(`no ${event}: ${cli.out} ${cli.err}`);
-  return found() as Extract<Line, { event: E }>;
+  return (await until(found, `the balancer prints ${event}`)) as Extract<Line, { event: E }>;
 }
 
 const nodeOf = (client: Client): string[] => client.cluster.nodes.filter((node) => node.connected).map(({ id }) => id);
@@ -48,13 +44,13 @@ test('the balancer spreads clients over the nodes and fails over when a node is 
   // On a busy machine a node may miss the first health check and be marked up later.
   const isUp = ({ node, state }: L4NodeStats): boolean =>
     state === 'up' || linesOf(cli).some((line) => line.event === 'nodeUp' && line.node === node);
-  t.true(await waitUntil(() => nodes.every(isUp), DEADLINE_MS));
+  await until(() => nodes.every(isUp));
   const clients: Client[] = [];
   t.teardown(() => Promise.all(clients.map((client) => client.close())));
   for (let index = 0; index < 6; index += 1) {
     clients.push(await connect({ nodes: [address], discover: false, timeoutMs: 20_000 }));
   }
-  t.true(await waitUntil(() => new Set(clients.flatMap(nodeOf)).size === 3, DEADLINE_MS));
+  await until(() => new Set(clients.flatMap(nodeOf)).size === 3);
   await Promise.all(clients.map((client, index) => client.put(`key-${index}`, index)));
 
   await cluster.kill('n2');
@@ -66,8 +62,8 @@ test('the balancer spreads clients over the nodes and fails over when a node is 
     [0, 1, 2, 3, 4, 5],
   );
   const isOut = (line: Line): boolean => line.event === 'nodeDown' && line.node === 'n2';
-  t.true(await waitUntil(() => linesOf(cli).some(isOut), DEADLINE_MS));
-  t.true(await waitUntil(() => clients.every((client) => nodeOf(client).length === 1), DEADLINE_MS));
+  await until(() => linesOf(cli).some(isOut));
+  await until(() => clients.every((client) => nodeOf(client).length === 1));
   t.false(clients.flatMap(nodeOf).includes('n2'));
 
   cli.child.kill('SIGTERM');
@@ -88,7 +84,7 @@ test('fulcrum balance prints its backends, health changes and final traffic tota
   const port = Number(/listens at 127\.0\.0\.1:(\d+)/.exec(cli.out)![1]);
   const caller = call(t, { port });
   caller.socket.write('hello');
-  t.true(await waitUntil(() => caller.text === 'HELLO', DEADLINE_MS));
+  await until(() => caller.text === 'HELLO');
 
   const taken = await startBalance(t, '--nodes', addresses.join(','), '--port', String(port)).finished;
   t.is(taken.code, 3);

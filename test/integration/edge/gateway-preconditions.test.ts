@@ -1,26 +1,22 @@
 /** Conditional writes through `fulcrum gateway` against a real cluster. */
 import test from 'ava';
-import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import type { LocalCluster } from '../../../cluster/index.js';
 import { until } from '../../until.js';
 import { startGatewayProcess } from './gateway-process.js';
+import { sharedCluster } from '../shared-cluster.js';
+import { AFTER_FILE } from './file-teardown.js';
 
 type Headers = Record<string, string>;
 
 const PAST = 'Sun, 06 Nov 1994 08:49:37 GMT';
 const FUTURE = 'Fri, 01 Jan 2100 00:00:00 GMT';
 const APP = 'https://app.example';
-const teardowns: (() => void)[] = [];
 let cluster: LocalCluster;
 let url: string;
 
 test.before(async () => {
-  cluster = await startCluster();
-  ({ url } = await startGatewayProcess({ teardown: (run) => teardowns.push(run) }, cluster, '--allow-origin', APP));
-});
-
-test.after.always(async () => {
-  for (const run of teardowns) run();
-  await cluster.stop();
+  cluster = await sharedCluster();
+  ({ url } = await startGatewayProcess(AFTER_FILE, cluster, '--allow-origin', APP));
 });
 
 function send(method: string, key: string, headers: Headers = {}, body = 'v'): Promise<Response> {

@@ -5,19 +5,28 @@ import { AWKWARD_KEYS, documentedBlock, withAddresses } from '../documented-prox
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { startGatewayProcess } from './gateway-process.js';
 import { startHttpProxy } from './http-proxy.js';
+import type { LocalCluster } from '../../../cluster/index.js';
+import { AFTER_FILE } from './file-teardown.js';
 
 const withNginx = NGINX === undefined ? test.serial.skip : test.serial;
 
-/** Starts a gateway behind the documented block, and returns the URL of the sub-path. */
+let cluster: LocalCluster;
+let gateway: string;
+
+test.before(async () => {
+  cluster = await sharedCluster({ nodes: 1, replicas: 1 });
+  gateway = (await startGatewayProcess(AFTER_FILE, cluster)).url;
+});
+
+/** Puts the gateway behind the documented block, and returns the URL of the sub-path. */
 async function proxied(t: ExecutionContext): Promise<string> {
-  const { url } = await startGatewayProcess(t, await sharedCluster());
-  const block = withAddresses(await documentedBlock('gateway.md', 'nginx'), { 'http://127.0.0.1:7700': url });
-  return `${await startHttpProxy(t, url, block)}/store/`;
+  const block = withAddresses(await documentedBlock('gateway.md', 'nginx'), { 'http://127.0.0.1:7700': gateway });
+  return `${await startHttpProxy(t, gateway, block)}/store/`;
 }
 
 withNginx('awkward keys reach the gateway unchanged', async (t) => {
   const base = await proxied(t);
-  const db = await clientOf(t, await sharedCluster());
+  const db = await clientOf(t, cluster);
   await db.put('config', 'keep');
   for (const key of AWKWARD_KEYS) {
     const url = `${base}kv/${encodeURIComponent(key)}`;
@@ -88,14 +97,13 @@ withNginx('Location, Link and the status page work under a sub-path', async (t) 
 });
 
 test.serial('a forwarded prefix is used only if it is a path', async (t) => {
-  const { url } = await startGatewayProcess(t, await sharedCluster());
   const ignored = ['', '/', '//a.example', '/\\a.example', 'https://a.example', '/a>', '/a?b'].map((text) => [
     text,
     '',
   ]);
   for (const [given, used] of [['/a/', '/a'], ['/a, /b/c', '/a/b/c'], ...ignored]) {
     const init = { method: 'POST', body: 'v', headers: { 'x-forwarded-prefix': given! } };
-    const { headers } = await fetch(`${url}/kv/forwarded/`, init);
+    const { headers } = await fetch(`${gateway}/kv/forwarded/`, init);
     t.is(headers.get('location')!.split('/kv/')[0], used, given);
   }
 });

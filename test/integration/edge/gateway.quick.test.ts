@@ -1,10 +1,10 @@
 /** Tests the HTTP gateway (`fulcrum gateway`) as a child process in front of a real cluster. */
 import test from 'ava';
-import { startCluster } from '../../../cluster/index.js';
 import { untilAnswered } from '../calls/client-helpers.js';
 import { until } from '../../until.js';
 import { startGatewayProcess } from './gateway-process.js';
 import { RunningCli } from '../cli/run-cli.js';
+import { sharedCluster } from '../shared-cluster.js';
 
 const JSON_BODY = { 'content-type': 'application/json' };
 
@@ -13,12 +13,13 @@ function send(method: string, url: string, value: unknown, headers: Record<strin
 }
 
 /** Retries a POST with the same Idempotency-Key until the status is below 500. */
-async function sendUntilAnswered(url: string, value: unknown, key: string): Promise<Response> {
-  for (;;) {
+function sendUntilAnswered(url: string, value: unknown, key: string): Promise<Response> {
+  return until(async () => {
     const response = await send('POST', url, value, { 'idempotency-key': `"${key}"` });
     if (response.status < 500) return response;
     await response.text();
-  }
+    return false;
+  }, `the POST of ${key} is answered`);
 }
 
 async function allPages(url: string): Promise<string[]> {
@@ -33,13 +34,22 @@ async function allPages(url: string): Promise<string[]> {
   return keys;
 }
 
+test.serial('the gateway reports that its port is in use', async (t) => {
+  const cluster = await sharedCluster();
+  const { url } = await startGatewayProcess(t, cluster);
+  const cli = new RunningCli('.', ['gateway', '--cluster', cluster.file, '--port', new URL(url).port]);
+  const { code, err } = await cli.finished;
+  t.is(code, 3);
+  t.regex(err, /The gateway address 127\.0\.0\.1:\d+ is taken by another program/);
+});
+
 test.serial('duplicate POSTs through two gateways apply once while a node is killed', async (t) => {
-  await using cluster = await startCluster();
+  const cluster = await sharedCluster();
   const [one, two] = [await startGatewayProcess(t, cluster), await startGatewayProcess(t, cluster)];
   const sendAll = (): Promise<Response[]> =>
     Promise.all(
       Array.from({ length: 40 }, (_, index) =>
-        sendUntilAnswered(`${[one, two][index % 2]!.url}/kv/orders/`, { order: index % 10 }, `order-${index % 10}`),
+        sendUntilAnswered(`${[one, two][index % 2]!.url}/kv/carts/`, { order: index % 10 }, `order-${index % 10}`),
       ),
     );
   const [answers] = await Promise.all([sendAll(), cluster.kill('n2')]);
@@ -49,11 +59,11 @@ test.serial('duplicate POSTs through two gateways apply once while a node is kil
   for (let index = 10; index < 40; index += 1) t.is(places[index], places[index % 10]);
   t.true(answers.some(({ headers }) => headers.get('idempotency-replayed') === 'true'));
 
-  const other = await sendUntilAnswered(`${two.url}/kv/orders/`, { order: 'another' }, 'order-1');
+  const other = await sendUntilAnswered(`${two.url}/kv/carts/`, { order: 'another' }, 'order-1');
   t.like([other.status, await other.json()], [422, { code: 'OP_MISMATCH', definite: true }]);
 
   const client = await cluster.connect();
-  const taken = await untilAnswered(() => client.page<{ order: number }>({ prefix: 'orders/' }));
+  const taken = await untilAnswered(() => client.page<{ order: number }>({ prefix: 'carts/' }));
   t.deepEqual(
     taken.items.map(({ value }) => value.order).sort((a, b) => a - b),
     [...Array(10).keys()],
@@ -63,7 +73,7 @@ test.serial('duplicate POSTs through two gateways apply once while a node is kil
 });
 
 test.serial('the gateway handles preconditions and paging, and serves stale values in an outage', async (t) => {
-  await using cluster = await startCluster();
+  const cluster = await sharedCluster();
   const { url } = await startGatewayProcess(t, cluster, '--max-age', '1ms', '--stale-if-error', '1h');
   const created = await send('PUT', `${url}/kv/stock/1`, 10, { 'if-none-match': '*' });
   t.is(created.status, 201);
@@ -93,13 +103,4 @@ test.serial('the gateway handles preconditions and paging, and serves stale valu
   const refused = await send('PUT', `${url}/kv/stock/1`, 6);
   t.true([503, 504].includes(refused.status));
   await until(async () => (await fetch(`${url}/readyz`)).status === 503);
-});
-
-test.serial('the gateway reports that its port is in use', async (t) => {
-  await using cluster = await startCluster({ nodes: 1, replicas: 1 });
-  const { url } = await startGatewayProcess(t, cluster);
-  const cli = new RunningCli('.', ['gateway', '--cluster', cluster.file, '--port', new URL(url).port]);
-  const { code, err } = await cli.finished;
-  t.is(code, 3);
-  t.regex(err, /The gateway address 127\.0\.0\.1:\d+ is taken by another program/);
 });

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { documentedBlock, withAddresses } from '../documented-proxies.js';
+import { until } from '../../until.js';
 
 export const HAS_HAPROXY = spawnSync('haproxy', ['-v']).status === 0;
 
@@ -37,10 +38,10 @@ export async function startHaproxy(mode: Balancing, cluster: LocalCluster): Prom
   const said: string[] = [];
   child.stderr.on('data', (chunk: Buffer) => said.push(chunk.toString()));
   const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-  for (let left = 200; !(await listens(port!)); left -= 1) {
-    if (child.exitCode !== null || left === 0) throw new Error(`HAProxy did not start: ${said.join('')}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  await until(() => {
+    if (child.exitCode !== null) throw new Error(`HAProxy did not start: ${said.join('')}`);
+    return listens(port!);
+  }, 'HAProxy listens');
   const stop = async (): Promise<void> => {
     child.kill('SIGKILL');
     await ended;

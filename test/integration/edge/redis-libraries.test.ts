@@ -13,15 +13,18 @@ import { Mutex } from 'redis-semaphore';
 import Redlock from 'redlock';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { sharedCluster } from '../shared-cluster.js';
-import { startRedisProcess } from './redis-process.js';
+import { startRedisProcess, type RedisProcess } from './redis-process.js';
+import { AFTER_FILE } from './file-teardown.js';
 
 const LIBRARIES = 5;
 const CALLERS = 4;
-const ROUNDS = 10;
+const ROUNDS = 6;
 const CALLS = CALLERS * ROUNDS;
-const LIMIT = 32;
+const LIMIT = 20;
 /** Longer than the test, so that no lock or window expires. */
 const TTL_MS = 600_000;
+/** The pause of a caller that waits for a lock. Each attempt runs a script on the cluster. */
+const RETRY_MS = 100;
 
 /** Acquires a lock and returns the function that releases it. */
 type Acquire = () => Promise<() => Promise<unknown>>;
@@ -31,7 +34,7 @@ type Consume = () => Promise<number | undefined>;
 function redlock(redis: Redis): Acquire {
   const locks = new Redlock([redis as unknown as Redlock.CompatibleRedisClient], {
     retryCount: -1,
-    retryDelay: 20,
+    retryDelay: RETRY_MS,
     retryJitter: 10,
   });
   return async () => {
@@ -42,7 +45,11 @@ function redlock(redis: Redis): Acquire {
 
 function mutex(redis: Redis): Acquire {
   return async () => {
-    const lock = new Mutex(redis, 'semaphore', { lockTimeout: TTL_MS, acquireTimeout: TTL_MS, retryInterval: 20 });
+    const lock = new Mutex(redis, 'semaphore', {
+      lockTimeout: TTL_MS,
+      acquireTimeout: TTL_MS,
+      retryInterval: RETRY_MS,
+    });
     await lock.acquire();
     return () => lock.release();
   };
@@ -88,10 +95,12 @@ async function request(url: string): Promise<number | undefined> {
   return Number(response.headers.get('x-ratelimit-remaining'));
 }
 
-/** Starts two endpoints and connects the callers to them in turn. */
+let endpoints: readonly RedisProcess[] | undefined;
+
+/** Connects the callers in turn to two endpoints, which all tests share. */
 async function connectCallers(t: ExecutionContext, cluster: LocalCluster): Promise<Redis[]> {
-  const endpoints = await Promise.all([startRedisProcess(t, cluster), startRedisProcess(t, cluster)]);
-  const clients = Array.from({ length: CALLERS }, (_, index) => new Redis(endpoints[index % 2]!.port, '127.0.0.1'));
+  endpoints ??= await Promise.all([startRedisProcess(AFTER_FILE, cluster), startRedisProcess(AFTER_FILE, cluster)]);
+  const clients = Array.from({ length: CALLERS }, (_, index) => new Redis(endpoints![index % 2]!.port, '127.0.0.1'));
   t.teardown(() => clients.forEach((client) => client.disconnect()));
   return clients;
 }

@@ -2,12 +2,10 @@
 import test from 'ava';
 import { clusterWithRedisPort } from '../../../bench/measures/redis-endpoints.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
-import { waitFor, waitUntil } from '../../../cluster/processes/wait.js';
 import { RawRedis, replyText } from '../../edge/redis/raw-redis.js';
 import { cliIn } from '../cli/run-cli.js';
 import { startRedisProcess } from './redis-process.js';
-
-const WAIT_MS = 30_000;
+import { until } from '../../until.js';
 
 test('a token that is no longer valid cannot authenticate or run scripts', async (t) => {
   const [nodePort] = (await randomFreePorts(1)) as [number];
@@ -15,9 +13,7 @@ test('a token that is no longer valid cannot authenticate or run scripts', async
   t.teardown(() => cluster.stop());
   const ports = [nodePort, (await startRedisProcess(t, cluster)).port];
   const connect = (): Promise<RawRedis[]> =>
-    Promise.all(
-      ports.map(async (port) => (await waitFor(() => RawRedis.connect(t, port).catch(() => undefined), WAIT_MS))!),
-    );
+    Promise.all(ports.map((port) => until(() => RawRedis.connect(t, port).catch(() => undefined))));
   const user = async (...args: string[]): Promise<string | undefined> => {
     const { code, out, err } = await cliIn('.')('user', ...args, '--cluster', cluster.file);
     t.is(code, 0, err);
@@ -25,7 +21,7 @@ test('a token that is no longer valid cannot authenticate or run scripts', async
   };
   const eventually = async (connections: RawRedis[], line: string, reply: RegExp): Promise<void> => {
     for (const redis of connections)
-      t.true(await waitUntil(async () => reply.test(replyText(await redis.say(line))), WAIT_MS), `${line}: ${reply}`);
+      await until(async () => reply.test(replyText(await redis.say(line))), `${line}: ${reply}`);
   };
   const [anonymous, ada, inTransaction] = [await connect(), await connect(), await connect()];
 

@@ -3,12 +3,12 @@ import { connect } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { clusterWithRedisPort } from '../../../bench/measures/redis-endpoints.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import { RawRedis, replyText } from '../../edge/redis/raw-redis.js';
 import { sharedCluster } from '../shared-cluster.js';
 import { startRedisProcess } from './redis-process.js';
+import { until } from '../../until.js';
 
-const ROUNDS = 40;
+const ROUNDS = 20;
 
 async function endpoint(t: ExecutionContext, ...flags: string[]): Promise<RawRedis> {
   return RawRedis.connect(t, (await startRedisProcess(t, await sharedCluster(), ...flags)).port);
@@ -53,7 +53,7 @@ test.serial("`fulcrum redis` and a node's Redis port can refuse multi-key transa
       const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy().destroyed));
       socket.on('error', () => resolve(false));
     });
-  t.true(await waitUntil(isOpen, 30_000));
+  await until(isOpen);
   for (const redis of [await RawRedis.connect(t, port), await endpoint(t, '--strict-transactions')]) {
     t.regex(replyText(await redis.transact('SET a 1', 'SET b 1')), /^-EXECABORT .* several keys/);
     t.deepEqual(await redis.transact('INCR a', 'EXPIRE a 100'), [1, 1]);

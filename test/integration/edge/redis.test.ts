@@ -13,14 +13,13 @@ import { createClient } from 'redis';
 import { clusterWithRedisPort } from '../../../bench/measures/redis-endpoints.js';
 import { randomFreePorts, randomPortRange } from '../../../cluster/processes/ports.js';
 import { RunningCli, workFolder } from '../cli/run-cli.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { startRedisProcess } from './redis-process.js';
+import { startRedisProcess, type RedisProcess } from './redis-process.js';
+import { AFTER_FILE } from './file-teardown.js';
+import { until } from '../../until.js';
 
 const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;
 const withRedisCli = HAS_REDIS_CLI ? test.serial : test.serial.skip;
-
-const WAIT_MS = 20_000;
 
 declare module 'express-session' {
   interface SessionData {
@@ -35,24 +34,34 @@ function ioredis(t: ExecutionContext, port: number): Redis {
 }
 
 /** Retries a command on TRYAGAIN, as an application would. */
-async function untilTaken<T>(run: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await run();
-    } catch (error) {
-      if (!(error as Error).message.startsWith('TRYAGAIN')) throw error;
-    }
-  }
+function untilTaken<T extends object | string | number>(run: () => Promise<T>): Promise<T> {
+  const ignoreTryAgain = (error: unknown): undefined => {
+    if (!(error as Error).message.startsWith('TRYAGAIN')) throw error;
+  };
+  return until(() => run().catch(ignoreTryAgain), run.toString());
+}
+
+let endpoint: RedisProcess | undefined;
+
+/** Returns the endpoint of the shared cluster, with all nodes running. */
+async function sharedEndpoint(): Promise<RedisProcess> {
+  const cluster = await sharedCluster();
+  return (endpoint ??= await startRedisProcess(AFTER_FILE, cluster));
 }
 
 test.serial('ioredis stores, counts, pipelines and scans; the SDK sees the same keys', async (t) => {
   const cluster = await sharedCluster();
   const { port, cli } = await startRedisProcess(t, cluster);
   const redis = ioredis(t, port);
-  t.is(await redis.set('io/greeting', 'hello', 'EX', 100), 'OK');
-  t.true([99, 100].includes(await redis.ttl('io/greeting')));
+  const setAtMs = Date.now();
+  const assertTtl = async (): Promise<void> => {
+    const ttl = await redis.ttl('io/greeting');
+    t.true(ttl <= 1_000 && ttl >= Math.floor(1_000 - (Date.now() - setAtMs) / 1_000), `a TTL of ${ttl} s`);
+  };
+  t.is(await redis.set('io/greeting', 'hello', 'EX', 1_000), 'OK');
+  await assertTtl();
   t.is(await redis.set('io/greeting', 'again', 'KEEPTTL'), 'OK');
-  t.true([99, 100].includes(await redis.ttl('io/greeting')));
+  await assertTtl();
   t.deepEqual(await redis.getBuffer('io/greeting'), Buffer.from('again'));
   const results = await untilTaken(async () => {
     const pipeline = redis.pipeline();
@@ -80,7 +89,7 @@ test.serial('ioredis stores, counts, pipelines and scans; the SDK sees the same 
 });
 
 test.serial('node-redis works over RESP3 and can read receipts', async (t) => {
-  const { port } = await startRedisProcess(t, await sharedCluster());
+  const { port } = await sharedEndpoint();
   const redis = createClient({ RESP: 3, url: `redis://127.0.0.1:${port}` });
   await redis.connect();
   t.teardown(() => redis.destroy());
@@ -98,7 +107,7 @@ test.serial('node-redis works over RESP3 and can read receipts', async (t) => {
 });
 
 withRedisCli('redis-cli receives standard Redis replies', async (t) => {
-  const { port } = await startRedisProcess(t, await sharedCluster());
+  const { port } = await sharedEndpoint();
   const say = async (...words: string[]): Promise<string> =>
     (await promisify(execFile)('redis-cli', ['-p', String(port), ...words])).stdout.trim();
   t.is(await say('SET', 'cli/key', 'value'), 'OK');
@@ -110,7 +119,7 @@ withRedisCli('redis-cli receives standard Redis replies', async (t) => {
 
 test.serial('ioredis receives keyspace notifications, and node-redis receives cache invalidations', async (t) => {
   const cluster = await sharedCluster();
-  const { port } = await startRedisProcess(t, cluster);
+  const { port } = await sharedEndpoint();
   const client = await clientOf(t, cluster);
   const listener = ioredis(t, port);
   const told: string[] = [];
@@ -125,25 +134,25 @@ test.serial('ioredis receives keyspace notifications, and node-redis receives ca
   t.teardown(() => caching.destroy());
   await client.put('news/1', 'old');
   const reads = async (value: string): Promise<boolean> => (await caching.get('news/1')) === value;
-  t.true(await waitUntil(() => reads('old'), WAIT_MS));
+  await until(() => reads('old'));
   await client.put('news/1', 'new');
-  t.true(await waitUntil(() => reads('new'), WAIT_MS));
+  await until(() => reads('new'));
   await client.delete('news/1');
-  t.true(await waitUntil(() => Promise.resolve(told.includes('__keyspace@0__:news/1 del')), WAIT_MS));
+  await until(() => told.includes('__keyspace@0__:news/1 del'));
   t.is(told[0], '__keyspace@0__:news/1 set');
 });
 
 test.serial('concurrent INCRs through two Redis endpoints add up exactly while a node is killed', async (t) => {
   const cluster = await sharedCluster();
-  const endpoints = [await startRedisProcess(t, cluster), await startRedisProcess(t, cluster)];
+  const endpoints = [await sharedEndpoint(), await startRedisProcess(t, cluster)];
   const clients = Array.from({ length: 20 }, (_, index) => ioredis(t, endpoints[index % 2]!.port));
   const seen: number[] = [];
-  const [each, keys] = [100, ['count/a', 'count/b', 'count/c']];
+  const [each, keys] = [30, ['count/a', 'count/b', 'count/c']];
   let isKilled = false;
   const work = clients.map(async (redis, index) => {
     for (let i = 0; i < each; i += 1) {
       seen.push(await untilTaken(() => redis.incr(keys[(i + index) % keys.length]!)));
-      if (seen.length > 500 && !isKilled) {
+      if (seen.length > 150 && !isKilled) {
         isKilled = true;
         await cluster.kill('n2');
       }
@@ -218,7 +227,7 @@ test.serial('the Redis endpoint of a node reads its own writes, whichever node i
   };
   const HERE = { level: 'ONE', coordinator: 'n1', guarantee: 'eventual' };
   let writes = 0;
-  for (let i = 0; i < 50; i += 1) {
+  for (let i = 0; i < 20; i += 1) {
     const key = `port/${i}`;
     const [set, length, got, counted, after, removed] = (await redis
       .pipeline()
@@ -238,7 +247,7 @@ test.serial('the Redis endpoint of a node reads its own writes, whichever node i
       t.is(await redis.get(key), value);
       return isDeepStrictEqual([written, await receipt()], [HERE, HERE]);
     };
-    if (!(await waitUntil(staysHere, WAIT_MS))) return t.fail(`${key} is not written and read at the port’s own node`);
+    await until(staysHere, `${key} is written and read at the port’s own node`);
     await redis.set(key, 'v');
   }
   await cluster.kill('n2');

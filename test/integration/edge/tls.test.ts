@@ -7,13 +7,13 @@ import test, { type ExecutionContext } from 'ava';
 import { probeLink } from '../../../chaos/faults/path-probe.js';
 import { latency, startChaosCluster } from '../../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import { connect, connectAdmin, FulcrumError, watchCluster, type ConnectOptions } from '../../../src/index.js';
 import { Authority, certificateFolder, type CertificateFolder } from './certificates.js';
 import { RunningCli, type Finished } from '../cli/run-cli.js';
 import { UnaryClient } from '../calls/unary-client.js';
+import { until } from '../../until.js';
 
-const WAIT_MS = 20_000;
+const TIMEOUT_MS = 30_000;
 /** Probe timeout, well above the round-trip time of a working link. */
 const PROBE_TIMEOUT_MS = 1_000;
 const NODES = ['n1', 'n2', 'n3'];
@@ -57,7 +57,7 @@ test.serial('clients, admins and monitors connect over TLS using only the cluste
 
   const watch = await watchCluster({ cluster: cluster.file });
   t.teardown(() => watch.stop());
-  t.true(await waitUntil(() => watch.isComplete, WAIT_MS));
+  await until(() => watch.isComplete);
 });
 
 test.serial('a killed node rejoins a TLS cluster', async (t) => {
@@ -65,7 +65,7 @@ test.serial('a killed node rejoins a TLS cluster', async (t) => {
   await cluster.kill('n2');
   await client.put('survivor', 1, { level: 'QUORUM' });
   await cluster.restart('n2');
-  const { receipt } = await client.put('survivor', 2, { level: 'ALL', timeoutMs: WAIT_MS });
+  const { receipt } = await client.put('survivor', 2, { level: 'ALL', timeoutMs: TIMEOUT_MS });
   t.is(receipt.acks, 3);
 });
 
@@ -117,15 +117,17 @@ test.serial('the CLI connects over TLS using the cluster file, without warnings'
   const put = await cli(['put', 'cli', 'hello', ...at]);
   t.deepEqual([put.code, put.err], [0, '']);
   t.is((await cli(['get', 'cli', ...at])).out, 'hello');
-  const status = await cli(['status', '--json', ...at]);
-  const { nodes } = JSON.parse(status.out) as { nodes: { ready: boolean; peers: { reachable: boolean }[] }[] };
-  t.true(nodes.every(({ ready, peers }) => ready && peers.every(({ reachable }) => reachable)));
+  // On a busy machine a node may briefly suspect a peer.
+  await until(async () => {
+    const status = await cli(['status', '--json', ...at]);
+    const { nodes } = JSON.parse(status.out) as { nodes: { ready: boolean; peers: { reachable: boolean }[] }[] };
+    return nodes.every(({ ready, peers }) => ready && peers.every(({ reachable }) => reachable));
+  }, 'status shows all nodes connected');
   t.regex((await cli(['policy', ...at])).out, /n3 +PC\/EC/);
-  const top = JSON.parse((await cli(['top', '--once', '--json', ...at])).out) as { nodes: { state: string }[] };
-  t.deepEqual(
-    top.nodes.map(({ state }) => state),
-    ['up', 'up', 'up'],
-  );
+  await until(async () => {
+    const top = JSON.parse((await cli(['top', '--once', '--json', ...at])).out) as { nodes: { state: string }[] };
+    return top.nodes.map(({ state }) => state).join() === 'up,up,up';
+  }, 'top shows all nodes up');
 });
 
 test.serial('the CLI accepts certificates from flags or environment variables', async (t) => {
@@ -176,18 +178,18 @@ test.serial('network faults can be injected and observed in a TLS cluster', asyn
   const target = { targets: hurt.targets, network: hurt.network, processes: hurt.processes, tls: hurt.tls };
   const along = (to: string): ReturnType<typeof probeLink> =>
     probeLink(target, 'n1', to, { timeoutMs: PROBE_TIMEOUT_MS });
-  t.true(await waitUntil(async () => (await along('n2')).nodesAnswer, WAIT_MS));
+  await until(async () => (await along('n2')).nodesAnswer);
   await hurt.inject(latency(hurt, { from: 'n1', to: 'n2', ms: 100 }));
-  t.true(await waitUntil(async () => Number((await along('n2')).asked?.roundTripMs) >= 98, WAIT_MS));
+  await until(async () => Number((await along('n2')).asked?.roundTripMs) >= 98);
   await hurt.partition('n1 > n3');
   const isCut = async (): Promise<boolean> => {
     const { asked, nodesAnswer } = await along('n3');
     return nodesAnswer && asked?.roundTripMs === undefined;
   };
-  t.true(await waitUntil(isCut, WAIT_MS));
+  await until(isCut);
   await hurt.heal();
   const client = await hurt.connect();
-  t.is((await client.put('healed', 1, { level: 'ALL', timeoutMs: WAIT_MS })).receipt.acks, 3);
+  t.is((await client.put('healed', 1, { level: 'ALL', timeoutMs: TIMEOUT_MS })).receipt.acks, 3);
 });
 
 test('the cluster file stores the TLS settings', async (t) => {
