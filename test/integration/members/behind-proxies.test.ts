@@ -30,12 +30,12 @@ test('all nodes are replaced behind the gateway and the balancer, and no call fa
   let isOver = false;
   const putting = until(() => put().then(() => isOver));
 
+  await load.advance();
   for (const old of ['n1', 'n2', 'n3']) {
     await cluster.add();
     await cluster.remove(old);
   }
-  const before = load.count;
-  await until(() => load.count > before + 100 || load.errors.length > 0);
+  await load.advance();
   isOver = true;
   await Promise.all([putting, load.end()]);
   await put();

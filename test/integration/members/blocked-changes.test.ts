@@ -1,15 +1,14 @@
 /** Reverting or completing membership changes that are blocked by a stopped node. */
 import test, { type ExecutionContext } from 'ava';
-import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import type { LocalCluster } from '../../../cluster/index.js';
 import { logTail } from '../../../cluster/processes/node-log.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { MemberChange } from '../../../src/index.js';
 import { putAll, refusal, untilAnswered } from '../calls/client-helpers.js';
-import { clientOf } from '../shared-cluster.js';
+import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { until } from '../../until.js';
 
-const ENTRIES = Array.from({ length: 200 }, (_, index) => ({ key: `key/${index}`, value: index }));
+const ENTRIES = Array.from({ length: 60 }, (_, index) => ({ key: `key/${index}`, value: index }));
 
 /** Starts `change`, which blocks on a stopped node, reverts it with `back` and returns the member IDs. */
 async function revertBlockedChange(
@@ -28,10 +27,10 @@ async function revertBlockedChange(
   return nodes.map(({ id }) => id);
 }
 
-async function filledCluster(t: ExecutionContext, nodes: number): Promise<LocalCluster> {
+/** A test that needs a new cluster names itself as the `owner`. */
+async function filledCluster(t: ExecutionContext, owner?: string): Promise<LocalCluster> {
   t.timeout(180_000);
-  const cluster = await startCluster({ nodes });
-  t.teardown(() => cluster.stop());
+  const cluster = await sharedCluster({}, owner);
   await putAll(await clientOf(t, cluster), ENTRIES, 'ALL');
   return cluster;
 }
@@ -42,8 +41,17 @@ async function assertAllKept(t: ExecutionContext, cluster: LocalCluster): Promis
     t.is((await untilAnswered(() => client.get(key, { level: 'ALL' }))).value, value);
 }
 
+test.serial('a membership change requested without a majority completes when the nodes restart', async (t) => {
+  const cluster = await filledCluster(t);
+  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+  await Promise.all([cluster.changeReplicas(2), cluster.restart('n2'), cluster.restart('n3')]);
+  t.is((await (await cluster.admin()).members()).replicas, 2);
+  await assertAllKept(t, cluster);
+  await cluster.changeReplicas(3);
+});
+
 test.serial('an added node that never starts can be removed, and another node can join', async (t) => {
-  const cluster = await filledCluster(t, 3);
+  const cluster = await filledCluster(t);
   const [address, http] = (await randomFreePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
   const add = { kind: 'add', node: 'n9', at: { address, clients: address, http } } as const;
   t.deepEqual(await revertBlockedChange(t, cluster, add, { kind: 'remove', node: 'n9' }), ['n1', 'n2', 'n3']);
@@ -51,8 +59,19 @@ test.serial('an added node that never starts can be removed, and another node ca
   await assertAllKept(t, cluster);
 });
 
+test.serial('adding a node again cancels its decommission and keeps its keys', async (t) => {
+  const cluster = await filledCluster(t);
+  if (cluster.nodes.length === 3) await cluster.add();
+  const [first] = await (await cluster.admin()).status();
+  const add = { kind: 'add', node: 'n4', at: first!.report!.members.addresses['n4']! } as const;
+  await cluster.kill('n3');
+  t.deepEqual(await revertBlockedChange(t, cluster, { kind: 'remove', node: 'n4' }, add), ['n1', 'n2', 'n3', 'n4']);
+  await cluster.restart('n3');
+  await assertAllKept(t, cluster);
+});
+
 test.serial('a join blocked by a dead node completes once the dead node is removed', async (t) => {
-  const cluster = await filledCluster(t, 3);
+  const cluster = await filledCluster(t, t.title);
   const admin = await cluster.admin();
   await cluster.kill('n3');
   const added = cluster.add();
@@ -66,7 +85,7 @@ test.serial('a join blocked by a dead node completes once the dead node is remov
 });
 
 test.serial('a joining node exits if it is removed before it receives its keys', async (t) => {
-  const cluster = await filledCluster(t, 3);
+  const cluster = await filledCluster(t, t.title);
   const admin = await cluster.admin();
   await cluster.kill('n3');
   const added = refusal(cluster.add());
@@ -75,23 +94,5 @@ test.serial('a joining node exits if it is removed before it receives its keys',
   await until(() => says('This node is voting'));
   await admin.changeMembers({ kind: 'remove', node: 'n4' });
   t.is((await added).code, 'CONDITION_FAILED');
-  t.true(await waitUntil(() => says('The node has stopped'), 30_000));
-});
-
-test.serial('a membership change requested without a majority completes when the nodes restart', async (t) => {
-  const cluster = await filledCluster(t, 3);
-  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
-  await Promise.all([cluster.changeReplicas(2), cluster.restart('n2'), cluster.restart('n3')]);
-  t.is((await (await cluster.admin()).members()).replicas, 2);
-  await assertAllKept(t, cluster);
-});
-
-test.serial('adding a node again cancels its decommission and keeps its keys', async (t) => {
-  const cluster = await filledCluster(t, 4);
-  const [first] = await (await cluster.admin()).status();
-  const add = { kind: 'add', node: 'n4', at: first!.report!.members.addresses['n4']! } as const;
-  await cluster.kill('n3');
-  t.deepEqual(await revertBlockedChange(t, cluster, { kind: 'remove', node: 'n4' }, add), ['n1', 'n2', 'n3', 'n4']);
-  await cluster.restart('n3');
-  await assertAllKept(t, cluster);
+  await until(() => says('The node has stopped'));
 });

@@ -50,19 +50,19 @@ test.serial('a membership change continues after Ctrl-C, and its command can be 
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   const members = async (): Promise<Members> => documentOf(await fulcrum('members', '--json')) as Members;
-  t.is((await fulcrum('up', '--detach', '--nodes', '5', '--replicas', '3', ...(await ownPorts()))).code, 0);
+  t.is((await fulcrum('up', '--detach', '--nodes', '4', '--replicas', '3', ...(await ownPorts()))).code, 0);
   await fulcrum('put', 'greeting', 'hello');
   // Rebalancing needs all nodes, so killing one keeps the command waiting.
-  await fulcrum('kill', 'n5');
-  const asking = new RunningCli(folder, ['replicas', '5']);
+  await fulcrum('kill', 'n4');
+  const asking = new RunningCli(folder, ['replicas', '4']);
   await until(async () => (await members()).wanted !== null);
   asking.child.kill('SIGINT');
   t.not((await asking.finished).code, 0);
 
-  await fulcrum('restart', 'n5');
-  await until(async () => (await members()).replicas === 5);
-  const again = await fulcrum('replicas', '5');
+  await fulcrum('restart', 'n4');
+  await until(async () => (await members()).replicas === 4);
+  const again = await fulcrum('replicas', '4');
   t.is(again.code, 0, again.err);
-  t.like(await members(), { replicas: 5, wanted: null });
-  t.like(documentOf(await fulcrum('get', 'greeting', '--level', 'ALL', '--json')), { receipt: { acks: 5 } });
+  t.like(await members(), { replicas: 4, wanted: null });
+  t.like(documentOf(await fulcrum('get', 'greeting', '--level', 'ALL', '--json')), { receipt: { acks: 4 } });
 });

@@ -3,14 +3,14 @@ import { copyFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import { SECRET_FILE } from '../../../src/adapters/cluster-file/cluster-secret.js';
 import { RunningCli, workFolder } from '../cli/run-cli.js';
+import { until } from '../../until.js';
 
 test('a node started with --join becomes a voter, restarts with the same command and exits when removed', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster();
-  await using db = await cluster.connect();
+  await using db = await cluster.connect({ timeoutMs: 30_000 });
   const keys = Array.from({ length: 100 }, (_, index) => `key/${index}`);
   await db.putMany(keys.map((key) => ({ key, value: key })));
   const folder = await workFolder(t);
@@ -32,10 +32,10 @@ test('a node started with --join becomes a voter, restarts with the same command
   const second = new RunningCli(folder, command);
   t.teardown(() => second.child.kill('SIGKILL'));
   await second.waitForOutput(/"wanted":null/, 120_000);
-  t.true(await waitUntil(async () => (await states()).every((state) => state.endsWith('voting')), 60_000));
+  await until(async () => (await states()).every((state) => state.endsWith('voting')));
   for (const { key, ok, result } of await db.getMany(keys)) t.is(ok && result.value, key);
 
   await admin.changeMembers({ kind: 'remove', node: 'n4' });
-  t.true(await waitUntil(() => second.child.exitCode !== null, 30_000));
+  await until(() => second.child.exitCode !== null);
   t.is((await second.finished).code, 0);
 });

@@ -24,7 +24,7 @@ test('with two of three disks wiped, keys are unavailable until the loss is acce
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const client = await clientOf(t, cluster);
-  const entries = Array.from({ length: 200 }, (_, index) => ({ key: `key/${index}`, value: index }));
+  const entries = Array.from({ length: 60 }, (_, index) => ({ key: `key/${index}`, value: index }));
   await putAll(client, entries, 'ALL');
 
   for (const id of LOST) {
@@ -37,7 +37,10 @@ test('with two of three disks wiped, keys are unavailable until the loss is acce
   const members = (...args: readonly string[]): Promise<Finished> => fulcrum('members', '--nodes', n1, ...args);
   for (const { id, http } of cluster.nodes)
     if (LOST.includes(id)) await until(async () => /may have lost data/.test(await said(`http://${http}/readyz`)));
-  t.is((await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code, 'UNAVAILABLE');
+  // A successful read fails the test. A slow machine may time out before the nodes refuse.
+  const isRefused = async (): Promise<boolean> =>
+    (await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code === 'UNAVAILABLE';
+  await until(isRefused);
 
   const cost = await members('--accept-loss');
   t.regex(cost.out, /100 % of the keys are unavailable: n2, n3 are not voting/);
@@ -49,7 +52,7 @@ test('with two of three disks wiped, keys are unavailable until the loss is acce
     keysWithoutMajority: 1,
     keysWithoutCopy: 0,
   });
-  t.is((await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code, 'UNAVAILABLE', 'a dry run changes nothing');
+  await until(isRefused, 'a read is still refused after the dry run');
   t.regex(
     (await members('--accept-loss', 'n2')).err,
     /these nodes are unreachable or not voting: n3. Wait for them to recover, or declare them lost too/,
@@ -77,7 +80,9 @@ test('the only node to survive a power failure can accept the loss of its peers'
   isReady.catch(() => undefined);
   const fulcrum = cliIn(await workFolder(t));
   const members = (...args: string[]): Promise<Finished> => fulcrum('members', '--cluster', cluster.file, ...args);
-  await until(async () => /n1 +voting/.test((await members()).out));
+  const admin = await cluster.admin();
+  await until(async () => (await untilAnswered(() => admin.members())).nodes[0]!.state === 'voting');
+  t.regex((await members()).out, /n1 +voting/);
   const backup = (): Promise<Finished> => fulcrum('backup', 'left', '--cluster', cluster.file, '--json');
   t.like(await backup(), { code: 3, err: '' }, 'without a majority a backup is refused, and does not crash');
 

@@ -2,11 +2,11 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
-import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
 import { putAll, refusal, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
 import { until } from '../../until.js';
+import { sharedChaosCluster } from '../shared-cluster.js';
 
 test.serial('replace fails and keeps the disk if keys would lose their majority', async (t) => {
   t.timeout(180_000);
@@ -26,7 +26,7 @@ test.serial('replace fails and keeps the disk if keys would lose their majority'
 
 test.serial('LocalCluster.replace fails with a replication factor of two', async (t) => {
   t.timeout(180_000);
-  await using cluster = await startCluster({ nodes: 3, replicas: 2 });
+  await using cluster = await startCluster({ nodes: 2, replicas: 2 });
   const before = cluster.nodes;
   const { code, message } = await refusal(cluster.replace('n2'));
   t.is(code, 'UNAVAILABLE');
@@ -36,7 +36,7 @@ test.serial('LocalCluster.replace fails with a replication factor of two', async
 
 test.serial('replace waits for a recovery in progress instead of restarting it', async (t) => {
   t.timeout(180_000);
-  await using cluster = await startChaosCluster();
+  const cluster = await sharedChaosCluster();
   const client = await cluster.connect();
   await putAll(client, [{ key: 'kept', value: 1 }], 'ALL');
   await cluster.kill('n3');
@@ -56,7 +56,7 @@ test.serial('replace waits for a recovery in progress instead of restarting it',
 
 test.serial('checkReplaceable counts a restarted node as soon as it votes', async (t) => {
   t.timeout(180_000);
-  await using cluster = await startCluster();
+  const cluster = await sharedChaosCluster();
   const admin = await cluster.admin();
   await cluster.kill('n3');
   t.is((await refusal(admin.checkReplaceable('n2'))).code, 'UNAVAILABLE');

@@ -1,21 +1,19 @@
 /** Membership changes under load must lose no acknowledged write and fail no call. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { putAll } from '../calls/client-helpers.js';
 import { until } from '../../until.js';
 import { Load } from './load.js';
 
-const KEYS = 300;
+const LASTING = Array.from({ length: 300 }, (_, index) => ({ key: `lasting/${index}`, value: index }));
+const BETWEEN_LISTINGS_MS = 100;
 
 test('adding two nodes and removing two under load loses no write, even if a node crashes', async (t) => {
   t.timeout(400_000);
   await using cluster = await startCluster();
   const client = await cluster.connect({ timeoutMs: 30_000, attemptTimeoutMs: 2_000 });
-  const lasting = Array.from({ length: KEYS }, (_, index) => `lasting/${index}`);
-  await putAll(
-    client,
-    lasting.map((key) => ({ key, value: key })),
-  );
+  await putAll(client, LASTING);
   const load = new Load(client);
   const listed = async (): Promise<number> => {
     let keys = 0;
@@ -23,14 +21,10 @@ test('adding two nodes and removing two under load loses no write, even if a nod
     return keys;
   };
   const step = async (what: string, change: () => Promise<unknown>): Promise<void> => {
-    const [sinceMs, before] = [performance.now(), load.count];
-    const changing = change();
-    for (let isOver = false; !isOver;) {
-      t.is(await listed(), KEYS, `every key is listed while ${what}`);
-      isOver = await Promise.race([changing.then(() => true), listed().then(() => false)]);
-    }
-    const seconds = (performance.now() - sinceMs) / 1_000;
-    t.log(`${what}: ${seconds.toFixed(1)} s, ${Math.round((load.count - before) / seconds)} calls a second meanwhile`);
+    await load.advance();
+    const changing = change().then(() => true);
+    do t.is(await listed(), LASTING.length, `every key is listed while ${what}`);
+    while (!(await Promise.race([changing, sleep(BETWEEN_LISTINGS_MS, false)])));
   };
 
   await step('n4 joins', () => cluster.add());
@@ -52,8 +46,7 @@ test('adding two nodes and removing two under load loses no write, even if a nod
     ['n3', 'n4', 'n5'],
     'the client has the new membership',
   );
-  const before = load.count;
-  await until(() => load.count > before + 100 || load.errors.length > 0);
+  await load.advance();
   const acknowledged = await load.end();
   t.deepEqual(load.errors, []);
   const entries = [...acknowledged];
@@ -66,18 +59,20 @@ test.serial('a node crash during rebalancing fails no call, and the rebalance co
   await using cluster = await startCluster({ nodes: 4 });
   const client = await cluster.connect({ timeoutMs: 30_000, attemptTimeoutMs: 5_000 });
   const admin = await cluster.admin();
+  await putAll(client, LASTING);
   const load = new Load(client);
-  await until(() => load.count > 1_000 || load.errors.length > 0);
+  await load.advance();
   const isOver = (): boolean => cluster.nodes.length === 3;
 
   const removing = cluster.remove('n4');
   // Try to kill n2 during rebalancing. Under load that phase outlasts the polling interval; if polling misses it, n2 is
   // killed after the membership change.
-  await until(async () => isOver() || (await admin.status()).some(({ report }) => report?.members.isSettling === true));
+  const isRebalancing = async (): Promise<boolean> =>
+    (await admin.status()).some(({ report }) => report?.members.isSettling === true);
+  await load.atFullSpeed(until(() => isOver() || isRebalancing()));
   t.log(isOver() ? 'killed after the change' : 'killed during rebalancing');
   await cluster.kill('n2');
-  const before = load.count;
-  await until(() => load.count > before + 200 || load.errors.length > 0);
+  await load.advance();
   await cluster.restart('n2');
   await removing;
 

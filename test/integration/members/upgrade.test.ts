@@ -1,10 +1,9 @@
 /** Rolling upgrades of a cluster under load. */
 import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { fixture } from '../../fixtures/fixture.js';
 import { cliIn, workFolder } from '../cli/run-cli.js';
@@ -26,6 +25,10 @@ async function versionsOf(cluster: LocalCluster): Promise<{ common: number; each
   return { common: wireVersion, each: nodes.map((node) => node.wireVersion) };
 }
 
+async function hasValueFiles({ nodes }: LocalCluster): Promise<boolean> {
+  return (await readdir(join(nodes[0]!.folder, 'store'))).some((name) => name.endsWith('.val'));
+}
+
 async function folderOf(t: ExecutionContext, recorded: string): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-upgrade-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
@@ -43,16 +46,15 @@ test.serial('a rolling upgrade and downgrade under load fails no call and loses 
   for (const version of [NEW, OLD]) {
     startAt(version);
     for (const [index, { id }] of cluster.nodes.entries()) {
-      const before = load.count;
+      await load.advance();
       await cluster.restart(id);
       versions[index] = version;
       t.deepEqual(await versionsOf(cluster), { common: Math.min(...versions), each: versions });
-      await until(() => load.count > before + 100 || load.errors.length > 0);
     }
   }
+  await load.advance();
   const acknowledged = [...(await load.end())];
   t.deepEqual(load.errors, []);
-  t.log(`${load.count} calls`);
   const found = await Promise.all(acknowledged.map(async ([key]) => [key, (await client.get<number>(key)).value]));
   t.deepEqual(found, acknowledged);
 });
@@ -68,18 +70,16 @@ test.serial(
       startAt(version);
       return cluster.restart(id);
     };
-    const hasFiles = async () =>
-      (await readdir(join(dirname(cluster.file), 'n1', 'store'))).some((name) => name.endsWith('.val'));
     await restart('n1', NEW);
     await client.put('during', 'a'.repeat(2_000), { level: 'ALL' });
     await restart('n1', NEW);
-    t.false(await hasFiles());
+    t.false(await hasValueFiles(cluster));
 
     for (const id of ['n2', 'n3']) await restart(id, NEW);
     await client.put('after', 'b'.repeat(2_000), { level: 'ALL' });
-    t.true(await waitUntil(hasFiles, 60_000));
+    await until(() => hasValueFiles(cluster));
     await restart('n1', 10);
-    t.false(await hasFiles());
+    t.false(await hasValueFiles(cluster));
     t.is((await client.get('after', { level: 'ALL' })).value, 'b'.repeat(2_000));
   },
 );
@@ -124,12 +124,10 @@ test.serial('an upgraded cluster gets transactions from one command, which ends 
   await commit();
   t.like(JSON.parse((await cli('status', '--json')).out), { transactions: 'enabled' });
 
-  const store = join(dirname(cluster.file), 'n1', 'store');
-  const hasValueFiles = async () => (await readdir(store)).some((name) => name.endsWith('.val'));
-  t.true(await waitUntil(hasValueFiles, 60_000));
+  await until(() => hasValueFiles(cluster));
   startAt(10);
   await t.throwsAsync(cluster.restart('n1'), { message: /has transactions, which wire version 10 lacks/ });
-  t.true(await hasValueFiles());
+  t.true(await hasValueFiles(cluster));
   startAt(NEW);
   await cluster.restart('n1');
   t.is((await client.get('b')).value, 2);

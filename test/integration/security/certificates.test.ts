@@ -34,11 +34,9 @@ test('fulcrum certs creates all certificates of a cluster and renews them withou
   const status = await run('status', '--cluster', cluster.file);
   t.regex(status.err, /warning The certificate .*n1\.pem expires in \d days: renew it with `npx fulcrum certs renew`/);
 
-  const db = await cluster.connect();
+  const db = await cluster.connect({ timeoutMs: 30_000 });
   const load = { isOver: false };
-  const calls = (async () => {
-    for (let i = 0; !load.isOver; i += 1) await db.put('key', i, { level: 'QUORUM' });
-  })();
+  const calls = until(() => db.put('key', 'renewing', { level: 'QUORUM' }).then(() => load.isOver));
   const before = await readFile(certs('n1.pem'));
   t.is((await run('certs', 'renew', ...at)).code, 0);
   t.not(new X509Certificate(before).validTo, new X509Certificate(await readFile(certs('n1.pem'))).validTo);

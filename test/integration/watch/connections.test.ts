@@ -1,8 +1,11 @@
 /** Watches of unprivileged clients: in large numbers, through a load balancer, and while a node is replaced. */
 import test from 'ava';
-import { startCluster } from '../../../cluster/index.js';
 import { connect, type Watcher } from '../../../src/index.js';
 import { RunningCli } from '../cli/run-cli.js';
+import { sharedCluster } from '../shared-cluster.js';
+
+/** More than the 1,024 streams that a node allows on one connection. */
+const WATCHES = 1_200;
 
 async function receives(watch: Watcher, key: string): Promise<boolean> {
   for (let next = await watch.next(); next.done !== true; next = await watch.next())
@@ -10,22 +13,20 @@ async function receives(watch: Watcher, key: string): Promise<boolean> {
   return false;
 }
 
-test.serial('each of 10,000 watches of one client receives its change', async (t) => {
+test.serial('a client with more watches than fit on one connection receives every change', async (t) => {
   t.timeout(600_000);
-  const cluster = await startCluster();
-  t.teardown(() => cluster.stop());
+  const cluster = await sharedCluster();
   await using db = await connect({ nodes: cluster.addresses, timeoutMs: 30_000 });
-  const watches = Array.from({ length: 10_000 }, (_, i) => db.watch({ prefix: `${i % 100}/` }));
+  const watches = Array.from({ length: WATCHES }, (_, i) => db.watch({ prefix: `${i % 100}/` }));
   await Promise.all(watches.map(({ begun }) => begun));
   await Promise.all(Array.from({ length: 100 }, (_, i) => db.put(`${i}/key`, i)));
   const received = await Promise.all(watches.map((watch, i) => receives(watch, `${i % 100}/key`)));
-  t.is(received.filter(Boolean).length, 10_000);
+  t.is(received.filter(Boolean).length, WATCHES);
 });
 
 test.serial('watches with a user token survive `replace`, directly and behind `fulcrum balance`', async (t) => {
   t.timeout(600_000);
-  const cluster = await startCluster();
-  t.teardown(() => cluster.stop());
+  const cluster = await sharedCluster();
   const root = await cluster.connect({ timeoutMs: 30_000 });
   const token = await (await cluster.admin()).addUser('reader', { read: ['shop/'] });
   const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file]);

@@ -2,13 +2,11 @@
 import { Client as GrpcClient, credentials } from '@grpc/grpc-js';
 import test from 'ava';
 import { KV_SERVICE } from '../../../src/adapters/grpc/grpc-services.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { ChangePage } from '../../../src/ports/changes.js';
 import { RunningCli } from '../cli/run-cli.js';
 import { startGatewayProcess } from '../edge/gateway-process.js';
 import { sharedCluster } from '../shared-cluster.js';
-
-const WAIT_MS = 20_000;
+import { until } from '../../until.js';
 
 test.serial('`fulcrum watch` prints each change and a cursor to resume from', async (t) => {
   const cluster = await sharedCluster();
@@ -83,15 +81,15 @@ test.serial('a plain gRPC client can watch the keys of a node', async (t) => {
   const keysOf = (pages: readonly ChangePage[]): string[] =>
     pages.flatMap(({ changes }) => changes.map(({ key }) => key));
   const pages = follow({ from: 'endpoints/grpc/', to: 'endpoints/grpc0' });
-  t.true(await waitUntil(() => Promise.resolve(pages.length > 0), WAIT_MS));
+  await until(() => pages.length > 0);
   await db.put('endpoints/grpc/1', 1, { level: 'ALL' });
   await db.put('endpoints/elsewhere', 1, { level: 'ALL' });
   await db.put('endpoints/grpc/2', 2, { level: 'ALL' });
-  t.true(await waitUntil(() => Promise.resolve(keysOf(pages).length === 2), WAIT_MS));
+  await until(() => keysOf(pages).length === 2);
   t.deepEqual(keysOf(pages), ['endpoints/grpc/1', 'endpoints/grpc/2']);
   const [{ log, position } = { log: '', position: 0 }] = pages;
   const again = follow({ from: 'endpoints/', log, position });
-  t.true(await waitUntil(() => Promise.resolve(keysOf(again).length === 3), WAIT_MS));
+  await until(() => keysOf(again).length === 3);
 });
 
 test.serial('a near cache with watch enabled invalidates a key that another client changes', async (t) => {
@@ -101,9 +99,9 @@ test.serial('a near cache with watch enabled invalidates a key that another clie
   const cache = db.nearCache!;
   await other.put('endpoints/cache', 'old');
   const reads = async (value: string): Promise<boolean> => (await cache.get('endpoints/cache')).value === value;
-  t.true(await waitUntil(async () => (await reads('old')) && cache.held('endpoints/cache') !== undefined, WAIT_MS));
+  await until(async () => (await reads('old')) && cache.held('endpoints/cache') !== undefined);
   await other.put('endpoints/cache', 'new');
-  t.true(await waitUntil(() => reads('new'), WAIT_MS));
+  await until(() => reads('new'));
   await db.put('endpoints/cache', 'own');
   t.like(await cache.get('endpoints/cache'), { value: 'own', source: 'cache' });
 });

@@ -2,8 +2,10 @@
 import test from 'ava';
 import { NGINX } from '../connections/nginx.js';
 import { startHttpProxy } from '../edge/http-proxy.js';
-import { startGatewayProcess } from '../edge/gateway-process.js';
+import { startGatewayProcess, type GatewayProcess } from '../edge/gateway-process.js';
 import { sharedCluster } from '../shared-cluster.js';
+import type { LocalCluster } from '../../../cluster/index.js';
+import { AFTER_FILE } from '../edge/file-teardown.js';
 
 /** Reads the stream until it matches, then disconnects. */
 async function readUntil(url: string, pattern: RegExp, lastId?: string): Promise<RegExpExecArray> {
@@ -17,11 +19,18 @@ async function readUntil(url: string, pattern: RegExp, lastId?: string): Promise
   throw new Error(`the stream ended without ${String(pattern)}: ${text}`);
 }
 
+// The tests run concurrently, because each waits for a heartbeat.
+let cluster: LocalCluster;
+let gateway: GatewayProcess;
+
+test.before(async () => {
+  cluster = await sharedCluster({ nodes: 1, replicas: 1 });
+  gateway = await startGatewayProcess(AFTER_FILE, cluster);
+});
+
 const resumes = test.macro(async (t, route: 'direct' | 'nginx') => {
   t.timeout(120_000);
-  const cluster = await sharedCluster();
   await using db = await cluster.connect();
-  const gateway = await startGatewayProcess(t, cluster);
   const url = `${route === 'nginx' ? await startHttpProxy(t, gateway.url) : gateway.url}/kv/sse/${route}/?watch`;
   const [, ...ids] = await readUntil(url, /^retry: \d+\nid: (\S+)\n\n: heartbeat\nid: (\S+)\n\n/);
   await db.put(`sse/${route}/missed`, 1);

@@ -2,18 +2,18 @@
 import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import { connect, type Client } from '../../../src/index.js';
-import { sharedChaosCluster, sharedCluster } from '../shared-cluster.js';
+import { sharedChaosCluster } from '../shared-cluster.js';
+import { until } from '../../until.js';
 
 test.serial('competing clients hold a lock one at a time, with increasing fencing tokens', async (t) => {
-  const cluster = await sharedCluster();
+  const cluster = await sharedChaosCluster();
   const clients = await Promise.all([1, 2, 3, 4].map(() => cluster.connect()));
   let holders = 0;
   const tokens: number[] = [];
   const work = async (db: Client): Promise<void> => {
     for (let round = 0; round < 5; round += 1) {
-      await using lease = await db.lock('lock/turns');
+      await using lease = await db.lock('lock/turns', { ttlMs: 600_000 });
       holders += 1;
       t.is(holders, 1);
       tokens.push(lease.token);
@@ -32,9 +32,9 @@ test.serial('competing clients hold a lock one at a time, with increasing fencin
 });
 
 test.serial('lock honours waitMs and abort signals, and rejects a key that holds other data', async (t) => {
-  const cluster = await sharedCluster();
+  const cluster = await sharedChaosCluster();
   await using db = await cluster.connect();
-  await using lease = await db.lock('lock/held', { ttlMs: 60_000 });
+  await using lease = await db.lock('lock/held', { ttlMs: 600_000 });
   await t.throwsAsync(db.lock('lock/held', { waitMs: 50 }), { message: /still held by another caller/ });
   const end = new AbortController();
   const waiting = db.lock('lock/held', { signal: end.signal });
@@ -52,10 +52,10 @@ test.serial(
     await using db = await cluster.connect();
     const lease = await db.lock('lock/lost', { ttlMs: 1_000 });
     await cluster.partition('n1 | n2 | n3');
-    t.true(await waitUntil(() => Promise.resolve(lease.signal.aborted), 20_000));
+    await until(() => lease.signal.aborted);
     t.regex(String(lease.signal.reason), /lock "lock\/lost" is lost/);
     await cluster.heal();
-    await using next = await db.lock('lock/lost');
+    await using next = await db.lock('lock/lost', { ttlMs: 600_000 });
     t.true(next.token > lease.token);
     await lease.release();
     t.false(next.signal.aborted);
@@ -63,15 +63,17 @@ test.serial(
 );
 
 test.serial('a client that cannot watch waits for a lock by polling', async (t) => {
-  const cluster = await sharedCluster();
+  const cluster = await sharedChaosCluster();
   await using db = await cluster.connect();
   await using alone = await connect({ nodes: cluster.addresses.slice(0, 1), discover: false });
-  const lease = await db.lock('lock/deaf', { ttlMs: 60_000 });
+  const lease = await db.lock('lock/deaf', { ttlMs: 600_000 });
   const waiting = alone.lock('lock/deaf');
   await t.throwsAsync(alone.watch().begun, { message: /cannot stream from n2, n3/ });
-  const before = alone.metrics().attempts;
+  const [before, sinceMs] = [alone.metrics().attempts, performance.now()];
   await setTimeout(1_000);
-  t.true(alone.metrics().attempts - before < 20);
+  // A slow machine can only lower the rate.
+  const perSecond = (alone.metrics().attempts - before) / ((performance.now() - sinceMs) / 1_000);
+  t.true(perSecond < 20, `${perSecond} attempts a second`);
   await lease.release();
   await using next = await waiting;
   t.true(next.token > lease.token);
@@ -84,7 +86,7 @@ test.serial('a user limited to a prefix can hold and wait for locks only under t
   await using waiter = await connect({ nodes: cluster.addresses, token });
   const lease = await holder.lock('jobs/a', { ttlMs: 600_000 });
   const waiting = waiter.lock('jobs/a');
-  t.true(await waitUntil(async () => (await holder.get('jobs/a#lock-queue')).found, 60_000));
+  await until(async () => (await holder.get('jobs/a#lock-queue')).found);
   await holder.close();
   t.true((await waiting).token > lease.token);
   await t.throwsAsync(waiter.lock('other'), { code: 'PERMISSION_DENIED' });

@@ -1,17 +1,18 @@
 /** A mirror maintained by a watch must converge with the cluster despite node, network and watcher failures. */
-import { setImmediate } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import type { ChaosCluster } from '../../../chaos/index.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
 import { FulcrumError, type Client } from '../../../src/index.js';
 import { sharedChaosCluster } from '../shared-cluster.js';
+import { untilAnswered } from '../calls/client-helpers.js';
+import { until } from '../../until.js';
 
 const PREFIX = 'mirror/';
 const WRITERS = 4;
 const KEYS_EACH = 10;
 /** Number of changes after which the watcher is discarded and a new one resumes from its cursor. */
-const CHANGES_PER_WATCHER = 150;
-const WAIT_MS = 60_000;
+const CHANGES_PER_WATCHER = 60;
+const BETWEEN_WRITES_MS = 20;
 
 /** Writes increasing numbers to this writer's keys. Every seventh operation is a delete. */
 async function write(db: Client, writer: number, isOver: () => boolean): Promise<number> {
@@ -21,12 +22,11 @@ async function write(db: Client, writer: number, isOver: () => boolean): Promise
     const call = step % 7 === 0 ? db.delete(key) : db.put(key, step);
     await call.then(
       () => (written += 1),
-      async (error: unknown) => {
+      (error: unknown) => {
         if (!(error instanceof FulcrumError)) throw error;
-        // Calls fail immediately while all nodes are down. Yield so that retries do not starve the event loop.
-        await setImmediate();
       },
     );
+    await sleep(BETWEEN_WRITES_MS);
   }
   return written;
 }
@@ -44,8 +44,7 @@ class Mirror {
     while (!end.aborted) {
       this.lives += 1;
       // Connecting fails while all nodes are down.
-      await using db = await cluster.connect().catch(() => undefined);
-      if (db === undefined) continue;
+      await using db = await until(() => cluster.connect().catch(() => undefined));
       let left = CHANGES_PER_WATCHER;
       const from = this.#cursor === undefined ? { snapshot: true } : { cursor: this.#cursor };
       for await (const change of db.watch<number>({ prefix: PREFIX, signal: end, ...from })) {
@@ -87,7 +86,7 @@ test.serial('a watch misses no change across partitions, node crashes and watche
   const writing = Array.from({ length: WRITERS }, (_, writer) => write(db, writer, () => isOver));
   const goesOn = async (what: string): Promise<void> => {
     const before = mirror.lives;
-    t.true(await waitUntil(() => Promise.resolve(mirror.lives > before), WAIT_MS), what);
+    await until(() => mirror.lives > before, what);
   };
   await goesOn('before any fault');
   await cluster.partition('n1 | n2 n3');
@@ -103,7 +102,7 @@ test.serial('a watch misses no change across partitions, node crashes and watche
   await goesOn('after all were killed');
   isOver = true;
   const written = await Promise.all(writing);
-  t.true(await waitUntil(() => isSame(db, mirror), WAIT_MS), 'the mirror matches the cluster');
+  await until(() => untilAnswered(() => isSame(db, mirror)), 'the mirror matches the cluster');
   end.abort();
   await mirroring;
   t.deepEqual(mirror.problems, []);

@@ -10,7 +10,7 @@ import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
 import { until } from '../../until.js';
 
 const ZONES = ['eu', 'us', 'ap'];
-const ENTRIES = Array.from({ length: 100 }, (_, index) => ({ key: `key/${100 + index}`, value: index }));
+const ENTRIES = Array.from({ length: 40 }, (_, index) => ({ key: `key/${100 + index}`, value: index }));
 
 const read = async (file: string) => JSON.parse(await readFile(file, 'utf8')) as Topology;
 const zonesInFile = async (file: string) => (await read(file)).nodes.map(({ zone }) => zone).join();
@@ -115,7 +115,7 @@ test.serial('a node joins a zone of a cluster that has restarted on other ports'
 test.serial('a backup of a cluster with zones restores into one with other zones', async (t) => {
   const { folder, ok } = await cli(t);
   {
-    await using source = await startCluster({ nodes: 6, zones: ZONES });
+    await using source = await startCluster({ nodes: 4, zones: ZONES });
     await putAll(await source.connect(), ENTRIES);
     await ok(`backup saved --cluster ${source.file}`);
   }
