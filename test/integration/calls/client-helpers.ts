@@ -1,6 +1,7 @@
 /** Test helpers: clients pinned to one node, and retry loops for transient errors. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalCluster } from '../../../cluster/index.js';
+import { until } from '../../until.js';
 import { connect, FulcrumError, type Client, type Level } from '../../../src/index.js';
 
 /** Connects a client that sends every request to the node at `address`. */
@@ -30,16 +31,23 @@ const TRANSIENT_CODES: readonly string[] = [
   'CLOCK_SKEW',
 ];
 
-/** Retries a call on transient errors. The call must be idempotent. */
+/** Retries a call on transient errors, up to the hang timeout of `until`. The call must be idempotent. */
 export async function untilAnswered<T>(call: () => Promise<T>): Promise<T> {
-  for (;;) {
+  let transient: FulcrumError | undefined;
+  const attempt = async (): Promise<{ answer: T } | { error: unknown } | undefined> => {
     try {
-      return await call();
+      return { answer: await call() };
     } catch (error) {
-      if (!(error instanceof FulcrumError) || !TRANSIENT_CODES.includes(error.code)) throw error;
+      if (!(error instanceof FulcrumError) || !TRANSIENT_CODES.includes(error.code)) return { error };
+      transient = error;
+      return sleep(PAUSE_MS, undefined);
     }
-    await sleep(PAUSE_MS);
-  }
+  };
+  const outcome = await until(attempt).catch(() => ({
+    error: new Error(`The call was never answered: ${transient?.message}`, { cause: transient }),
+  }));
+  if ('error' in outcome) throw outcome.error;
+  return outcome.answer;
 }
 
 /** Writes all entries, retrying any that fail (for example on an overloaded machine). */
@@ -48,12 +56,13 @@ export async function putAll(
   entries: readonly { readonly key: string; readonly value: unknown }[],
   level?: Level,
 ): Promise<void> {
-  for (let left = entries; left.length > 0;) {
+  let left = entries;
+  await until(async () => {
     const stored = await client.putMany(left, { level, timeoutMs: 30_000 });
     const failed = new Set(stored.filter(({ ok }) => !ok).map(({ key }) => key));
     left = left.filter(({ key }) => failed.has(key));
-    if (left.length > 0) await sleep(PAUSE_MS);
-  }
+    return left.length === 0;
+  }, 'every entry is stored');
 }
 
 interface Received {
@@ -64,14 +73,13 @@ interface Received {
  * Retries a call until its response reports at least `count` unreachable replicas. Nodes take time to detect a
  * partition.
  */
-export async function untilMissing<T extends Received>(count: number, call: () => Promise<T>): Promise<T> {
-  for (;;) {
+export function untilMissing<T extends Received>(count: number, call: () => Promise<T>): Promise<T> {
+  return until<T>(async () => {
     const answer = await call().catch((error: unknown) => {
       if (!(error instanceof FulcrumError)) throw error;
     });
-    if (answer !== undefined && answer.receipt.missing.length >= count) return answer;
-    await sleep(PAUSE_MS);
-  }
+    return answer !== undefined && answer.receipt.missing.length >= count && answer;
+  }, `a receipt reports ${count} missing replicas`);
 }
 
 export async function refusal(call: Promise<unknown>): Promise<FulcrumError> {

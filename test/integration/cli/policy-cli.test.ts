@@ -24,6 +24,10 @@ interface PolicyDocument {
   readonly nodes: readonly { readonly id: string; readonly policy: string; readonly epoch: number }[];
 }
 
+interface Status {
+  readonly nodes: readonly { readonly peers: readonly { readonly id: string; readonly reachable: boolean }[] }[];
+}
+
 interface Stored {
   readonly receipt: object;
 }
@@ -60,15 +64,14 @@ test.serial(
     const fulcrum = await upWith(t, '--policy', 'PA/EC');
     t.regex((await fulcrum('conflicts')).out, /No acknowledged write was discarded/);
     await fulcrum('kill', 'n2');
-    for (;;) {
-      const { code, err } = await fulcrum('policy', 'PC/EC');
-      // Until its peers detect that the node is down, the change waits instead of failing immediately.
-      if (code === 3 && /n2 cannot be reached.*Nothing was changed/.test(err)) break;
-      t.log(code, err);
-      t.is((await fulcrum('policy', 'PA/EL')).code, 0);
-      t.is((await fulcrum('restart', 'n2')).code, 0);
-      await fulcrum('kill', 'n2');
-    }
+    // Until its peers detect that the node is down, a change waits instead of failing immediately.
+    await until(async () => {
+      const { nodes } = documentOf(await fulcrum('status', '--json')) as Status;
+      return nodes.flatMap(({ peers }) => peers).filter(({ id, reachable }) => id === 'n2' && !reachable).length === 2;
+    });
+    const refused = await fulcrum('policy', 'PC/EC');
+    t.is(refused.code, 3);
+    t.regex(refused.err, /n2 cannot be reached.*Nothing was changed/);
     t.deepEqual(documentOf(await fulcrum('conflicts', '--json')), { conflicts: [], more: false, missing: ['n2'] });
     t.regex((await fulcrum('status')).out, /n2 +down/);
     t.is((await fulcrum('policy', 'AP')).code, 2);

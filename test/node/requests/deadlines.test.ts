@@ -104,7 +104,7 @@ test('a write that times out while queued for a consensus round is left out of t
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'long');
 });
 
-test('a write that expires during a shared round is never both reported as TIMEOUT and applied', (t) => {
+test('a write that expires during a shared round stays in that round, so it fails with OUTCOME_UNKNOWN', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.network.passes = ({ from, frame }) => from === 'n1' || frame.kind === 'heartbeat';
@@ -112,12 +112,10 @@ test('a write that expires during a shared round is never both reported as TIMEO
   const short = cluster.put('n1', key, 'short', { timeoutMs: 500 });
   const long = cluster.put('n1', key, 'long', { timeoutMs: 8_000, expect: 'absent' });
   cluster.timeline.advance(700);
-  const code = cluster.error(short).code;
+  t.like(cluster.error(short), { code: 'OUTCOME_UNKNOWN', definite: false });
   cluster.network.passes = () => true;
-  const applied = cluster.reply(long).kind === 'error';
-  t.is(code, applied ? 'OUTCOME_UNKNOWN' : code);
-  t.true(['TIMEOUT', 'OUTCOME_UNKNOWN'].includes(code));
-  t.is(text(cluster.value(cluster.get('n2', key)).value), applied ? 'short' : 'long');
+  t.is(cluster.error(long).code, 'CONDITION_FAILED');
+  t.is(text(cluster.value(cluster.get('n2', key)).value), 'short');
 });
 
 test('a write queued behind a timed-out call is answered by its own deadline', (t) => {
