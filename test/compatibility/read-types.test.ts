@@ -2,21 +2,30 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import ts from 'typescript';
+import { projectOf, typeErrors } from '../docs/programs.js';
 import { CURRENT } from './release.js';
 
 const FOLDER = join(CURRENT.folder, 'test', 'fixtures', 'programs');
-const OPTIONS = { strict: true, module: ts.ModuleKind.NodeNext, lib: ['lib.esnext.d.ts'], types: ['node'] };
-const [RELEASED, NARROWED] = [join(FOLDER, 'released-reads.ts'), join(FOLDER, 'narrowed-reads.ts')];
-const ROWS = join(FOLDER, 'released-rows.ts');
-
+const OPTIONS = {
+  strict: true,
+  module: 'NodeNext',
+  lib: ['ESNext'],
+  types: ['node'],
+  skipLibCheck: true,
+  noEmit: true,
+};
 // The programs are stored as text, so that the project's own compiler and lint settings do not apply to them.
-const host = ts.createCompilerHost(OPTIONS);
-host.readFile = (file) => readFileSync(file.startsWith(FOLDER) ? file.replace(/\.ts$/, '.txt') : file, 'utf8');
-const program = ts.createProgram([RELEASED, NARROWED, ROWS], OPTIONS, host);
+const PROGRAMS = ['released-reads.txt', 'narrowed-reads.txt', 'released-rows.txt'] as const;
+const [RELEASED, NARROWED, ROWS] = PROGRAMS;
 
-function errorsIn(file: string): string {
-  return ts.formatDiagnostics(ts.getPreEmitDiagnostics(program, program.getSourceFile(file)), host);
+const project = await projectOf(
+  PROGRAMS.map((name) => ({ location: name, language: 'ts', text: readFileSync(join(FOLDER, name), 'utf8') })),
+);
+const errors = await typeErrors(project, OPTIONS).finally(() => project.remove());
+
+/** Returns the errors in this program, and those that belong to no program. */
+function errorsIn(name: string): string {
+  return errors.filter((error) => !PROGRAMS.some((other) => other !== name && error.startsWith(other))).join('\n');
 }
 
 test('a program that extends, implements, mocks or reassigns a GetResult still compiles', (t) => {

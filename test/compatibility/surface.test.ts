@@ -1,8 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { COMMANDS } from '../../src/bin/commands.js';
+import { wholeProgram } from '../../src/bin/program.js';
 import { CURRENT, RECORDINGS } from './release.js';
-import { SURFACES } from './surface.js';
+import { commandsAndFlags, SURFACES } from './surface.js';
 import { TypeSurface, type ExportShape } from './type-surface.js';
 
 const types = new TypeSurface(CURRENT.entries);
@@ -16,7 +18,17 @@ function recorded(file: string): string[] {
   );
 }
 
-for (const [kind, list] of Object.entries(SURFACES)) {
+/** Formats each command's help in this process, because there are too many commands to start a process for each. */
+async function currentCommands(): Promise<string[]> {
+  const program = await wholeProgram(COMMANDS);
+  return commandsAndFlags((path) =>
+    path.reduce((parent, name) => parent.commands.find((one) => one.name() === name)!, program).helpInformation(),
+  );
+}
+
+const surfaces: typeof SURFACES = { ...SURFACES, commands: currentCommands };
+
+for (const [kind, list] of Object.entries(surfaces)) {
   test(`${kind}: every public name from an earlier release still exists`, async (t) => {
     const current = new Set(await list(CURRENT));
     t.deepEqual(

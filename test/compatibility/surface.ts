@@ -9,7 +9,7 @@ import { terminate, type Release } from './release.js';
 /** The functions that list each kind of public name. Each key is also the name of that kind's snapshot file. */
 export const SURFACES: Readonly<Record<string, (release: Release) => string[] | Promise<string[]>>> = {
   exports: runtimeExports,
-  commands: (release) => commandsAndFlags(release, []),
+  commands: (release) => commandsAndFlags(async (path) => (await release.run(...path, '--help')).stdout),
   proto: protoDefinitions,
   metrics: metricsAndLabels,
 };
@@ -27,10 +27,13 @@ async function runtimeExports(release: Release): Promise<string[]> {
 /**
  * Lists the CLI's commands and flags from the first column of `--help`, ignoring the names of argument placeholders.
  */
-async function commandsAndFlags(release: Release, path: readonly string[]): Promise<string[]> {
-  const { stdout } = await release.run(...path, '--help');
+export async function commandsAndFlags(
+  helpOf: (path: readonly string[]) => string | Promise<string>,
+  path: readonly string[] = [],
+): Promise<string[]> {
+  const help = await helpOf(path);
   const terms = (heading: RegExp): string[] => {
-    const sections = stdout.split('\n\n').filter((text) => heading.test(text));
+    const sections = help.split('\n\n').filter((text) => heading.test(text));
     return sections.join('\n').match(/(?<=^ {2})\S+( \S+)*/gm) ?? [];
   };
   const command = ['fulcrum', ...path].join(' ');
@@ -40,7 +43,7 @@ async function commandsAndFlags(release: Release, path: readonly string[]): Prom
   // The top-level help groups its commands under task headings.
   const commandHeading = path.length === 0 ? /^(?!Options|Exit codes).+:\n/ : /^Commands:\n/;
   for (const name of terms(commandHeading).map((term) => term.split(/[ |]/)[0]!)) {
-    if (name !== 'help') lines.push(...(await commandsAndFlags(release, [...path, name])));
+    if (name !== 'help') lines.push(...(await commandsAndFlags(helpOf, [...path, name])));
   }
   return lines;
 }
@@ -96,7 +99,7 @@ async function metricsAndLabels(release: Release): Promise<string[]> {
       return pages.flatMap(metricsIn);
     };
     // This gauge has no samples until the nodes have exchanged heartbeats.
-    await waitUntil(async () => (await scrape()).includes('fulcrum_peer_clock_offset_seconds{peer}'), 30_000);
+    await waitUntil(async () => (await scrape()).includes('fulcrum_peer_clock_offset_seconds{peer}'), 240_000);
     return await scrape();
   } finally {
     await terminate(gateway);

@@ -18,22 +18,23 @@ const NO_OPTION = '--no-program-has-this';
 const fulcrum = shellCommands('npx fulcrum');
 const npm = shellCommands('npm');
 
+const cli = await wholeProgram(COMMANDS);
+for (const command of [...cli.commands, ...cli.commands.flatMap((one) => one.commands)])
+  if (command.commands.length === 0) command.action(() => undefined);
+
 /** Parses arguments with the real CLI definition, without running the command. */
 async function parse(words: readonly string[]): Promise<void> {
-  const program = await wholeProgram(COMMANDS);
-  for (const command of [...program.commands, ...program.commands.flatMap((one) => one.commands)])
-    if (command.commands.length === 0) command.action(() => undefined);
-  await program.parseAsync([...words], { from: 'user' });
+  await cli.parseAsync([...words], { from: 'user' });
 }
 
-test('documented fulcrum commands and options exist', async (t) => {
+test.serial('documented fulcrum commands and options exist', async (t) => {
   t.true(fulcrum.length > 15);
   for (const { location, words } of fulcrum)
     await t.notThrowsAsync(parse(words), `${location}: fulcrum ${words.join(' ')}`);
   await t.throwsAsync(parse(['get', 'greeting', '--levle', 'ONE']), { message: /unknown option/ });
 });
 
-test('the systemd, container and Kubernetes examples start a node with valid options', async (t) => {
+test.serial('the systemd, container and Kubernetes examples start a node with valid options', async (t) => {
   const lines = ['fulcrum@.service', 'Containerfile', 'kubernetes.yaml'].map((name) => {
     const text = readFileSync(join(CHECKOUT, 'examples', 'deploy', name), 'utf8').replaceAll(/^ *#.*$/gm, '');
     return /\bnode"?,? .*--id.*$/m
@@ -54,7 +55,7 @@ function stderrOf(script: string, words: readonly string[]): string {
   return spawnSync(process.execPath, [join(BUILT, program), ...words, NO_OPTION], { encoding: 'utf8' }).stderr;
 }
 
-test('documented npm scripts, examples and options exist', async (t) => {
+test.serial('documented npm scripts, examples and options exist', async (t) => {
   t.true(npm.length > 10);
   /** All documented options of each script, collected so that the script is started only once. */
   const givenTo = new Map<string, { readonly options: string[]; readonly lines: string[] }>();

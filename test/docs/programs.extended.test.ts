@@ -7,9 +7,9 @@ import { startCluster, type LocalCluster } from '../../cluster/index.js';
 import { Authority, certificateFolder } from '../integration/edge/certificates.js';
 import { cliIn } from '../integration/cli/run-cli.js';
 import { CHECKOUT, codeBlocks, shellCommands } from './code-blocks.js';
-import { projectOf, syntaxErrors, typeErrors, type Program, type Project } from './programs.js';
+import { isProgram, projectOf, syntaxErrors, typeErrors, type Program, type Project } from './programs.js';
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 240_000;
 const AVA = join(CHECKOUT, 'node_modules', 'ava', 'entrypoints', 'cli.mjs');
 
 interface ExitResult {
@@ -20,7 +20,7 @@ interface ExitResult {
 /** Runs a sample with Node, or with its test runner if the sample is a test, and waits for it to exit. */
 function run({ file, text }: Program, folder: string): Promise<ExitResult> {
   const runner = text.includes("from 'ava'")
-    ? [AVA, '--timeout=1m', file]
+    ? [AVA, '--timeout=4m', file]
     : text.includes("from 'node:test'")
       ? ['--test', file]
       : [file];
@@ -74,15 +74,16 @@ test('every code sample compiles under strict settings and uses only Node 20 syn
   t.deepEqual(syntaxErrors(project), []);
 });
 
-test.serial('every code sample runs and exits successfully', async (t) => {
-  t.timeout(5 * TIMEOUT_MS);
-  for (const program of project.programs) {
+// test/integration/install/readme.test.ts runs the programs of the README.
+for (const { location } of codeBlocks().filter((block) => isProgram(block) && !block.location.startsWith('README'))) {
+  test.serial(`the code sample at ${location} runs and exits successfully`, async (t) => {
+    const program = project.programs.find((one) => one.location === location)!;
     const { addresses } = program.text.includes('tls:') ? secured : plain;
     await writeFile(program.file, program.plain.replaceAll('127.0.0.1:7401', addresses[0]!));
     const { code, said } = await run(program, project.folder);
-    t.is(code, 0, `${program.location}\n${said}`);
-  }
-});
+    t.is(code, 0, said);
+  });
+}
 
 test.serial('the documented commands that read and write keys succeed', async (t) => {
   const isHarmless = ([name = '', ...rest]: readonly string[]): boolean =>

@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, type Position } from 'acorn';
-import ts from 'typescript';
+import { transformSync } from 'esbuild';
 import { CHECKOUT, type CodeBlock } from './code-blocks.js';
 
 /** The syntax of the oldest supported Node release. Node 20.19 has no `using`. */
@@ -43,14 +43,17 @@ export interface Project {
   remove(): Promise<void>;
 }
 
+export function isProgram({ language }: CodeBlock): boolean {
+  return language === 'ts' || language === 'js';
+}
+
 export async function projectOf(blocks: readonly CodeBlock[]): Promise<Project> {
   const folder = await realpath(await mkdtemp(join(tmpdir(), 'fulcrum-docs-')));
   await mkdir(join(folder, 'node_modules'));
   await writeFile(join(folder, 'package.json'), JSON.stringify({ name: 'reader', private: true, type: 'module' }));
   await symlink(CHECKOUT, join(folder, 'node_modules', 'fulcrum-kv'));
   for (const name of PACKAGES) await symlink(join(CHECKOUT, 'node_modules', name), join(folder, 'node_modules', name));
-  const shown = blocks.filter(({ language }) => language === 'ts' || language === 'js');
-  const programs = shown.map(({ location, language, text }): Program => {
+  const programs = blocks.filter(isProgram).map(({ location, language, text }): Program => {
     const path = join(folder, location.replaceAll(/\W+/g, '-'));
     return { location, text, source: `${path}.${language}`, plain: withoutTypes(text), file: `${path}.test.mjs` };
   });
@@ -59,15 +62,14 @@ export async function projectOf(blocks: readonly CodeBlock[]): Promise<Project> 
 }
 
 /** Removes type annotations without downleveling the syntax. */
-function withoutTypes(text: string): string {
-  const compilerOptions = { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext };
-  return ts.transpileModule(text, { compilerOptions }).outputText;
+export function withoutTypes(text: string): string {
+  return transformSync(text, { loader: 'ts', target: 'esnext' }).code;
 }
 
-/** Compiles the samples under strict settings and returns the errors, each with its page and line. */
-export async function typeErrors({ folder, programs }: Project): Promise<string[]> {
+/** Compiles the samples and returns the errors, each with its page and line. */
+export async function typeErrors({ folder, programs }: Project, compilerOptions: object = STRICT): Promise<string[]> {
   const files = programs.map(({ source }) => source);
-  await writeFile(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions: STRICT, files }));
+  await writeFile(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
   const { status, stdout } = spawnSync(process.execPath, [COMPILER, '--pretty', 'false'], {
     cwd: folder,
     encoding: 'utf8',

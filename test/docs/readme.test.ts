@@ -1,9 +1,13 @@
 import test from 'ava';
-import { STEPS } from '../integration/install/readme-steps.js';
+import { FRESH_CLONE_STEPS } from '../integration/install/readme-steps.js';
 import { commandsIn, README } from './readme.js';
 
 test('the README walk-through has a step for every command in the README, and no other', (t) => {
-  t.deepEqual(commandsIn(README).sort(), [...STEPS.keys()].sort(), 'Update test/integration/install/readme-steps.ts.');
+  t.deepEqual(
+    commandsIn(README).sort(),
+    [...FRESH_CLONE_STEPS.keys()].sort(),
+    'Update test/integration/install/readme-steps.ts.',
+  );
 });
 
 test('commands are found in order in shell blocks, transcripts, text and tables', (t) => {

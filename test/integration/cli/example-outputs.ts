@@ -5,7 +5,8 @@ export const EXAMPLE_OUTPUTS: Readonly<Record<string, readonly RegExp[]>> = {
     /with the session's token in the cookie \(\d+ characters\) 0 did not/,
     /is gone by itself/,
   ],
-  'rate-limited-api': [/40 calls through both .*: 1\d answered, \d+ told to slow down/, /not held up: 200/],
+  // The example fails unless the number of answered calls fits the time that they took.
+  'rate-limited-api': [/40 calls through both .*: \d+ answered, \d+ told to slow down/, /not held up: 200/],
   'order-intake': [
     /20 orders were taken, each once/,
     /order-0\? applied/,

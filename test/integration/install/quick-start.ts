@@ -1,7 +1,7 @@
-/** The first steps of a new user, which must work after every kind of installation. */
+/** The first steps of a new user, which must work after an installation from source. */
 import type { ExecutionContext } from 'ava';
-import ts from 'typescript';
 import { codeBlocks } from '../../docs/code-blocks.js';
+import { withoutTypes } from '../../docs/programs.js';
 import { asScript, HARNESS_PROGRAM } from './programs.js';
 import type { Project } from './project.js';
 
@@ -18,10 +18,7 @@ export async function checkQuickStart(t: ExecutionContext, project: Project): Pr
   );
   t.not(examples.length, 0);
   for (const { location, text } of examples) {
-    await project.write(
-      'example.mjs',
-      ts.transpile(text, { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext }),
-    );
+    await project.write('example.mjs', withoutTypes(text));
     await t.notThrowsAsync(project.node('example.mjs'), location);
   }
 }

@@ -15,26 +15,20 @@ import { Terminal } from './terminal.js';
 export type Reader = Readonly<Record<'first' | 'second' | 'third', Terminal>>;
 
 type Step = (t: ExecutionContext, command: string, reader: Reader) => Promise<void>;
+/** The step of each command, by its text in the README. */
+export type Steps = ReadonlyMap<string, Step>;
 
 const HELLO_OUTPUT = /^user\/1 \{ name: 'Ada L\.' \}\n\{[^]*guarantee: 'linearizable'/;
 
-export const STEPS: ReadonlyMap<string, Step> = new Map<string, Step>([
-  [
-    'npm start',
-    async (t, command, { first }) => {
-      const output = await startCluster(t, first, `${command} --`);
-      t.regex(output, /installing dependencies[^]*building[^]*n1 [^]*n2 [^]*n3 /);
-    },
-  ],
+/** The commands that need no installation and take only seconds. */
+export const BUILT_CHECKOUT_STEPS: Steps = new Map<string, Step>([
+  ['npm start', startsCluster(/n1 [^]*n2 [^]*n3 /)],
   ['npx fulcrum put greeting hello --level QUORUM', prints(/linearizable/)],
   ['npx fulcrum get greeting --level ONE', prints(/hello/)],
   ['npx fulcrum status', prints(/PC\/EC/, /n1 [^]*n2 [^]*n3 /)],
-  // One file only. CI runs the whole quick suite itself.
-  ['npm test', shortened('-- test/core/register/ballot.test.ts', prints(/^[1-9]\d* passed, 0 failed$/m))],
   ['npx fulcrum console', serves('--port 0', /Console for \S+: (http\S+)\n/, '', /<title>/)],
   ['npx fulcrum inspect greeting', prints(/n1 .*hello.*\n.*n2 .*hello.*\n.*n3 .*hello/)],
   ['node hello.mjs', withFile('hello.mjs', prints(HELLO_OUTPUT))],
-  ['npm install PATH/TO/fulcrum', installsInOwnProject],
   ['npm run example shop', example('shop')],
   ['node --test partition.test.mjs', withFile('partition.test.mjs', prints(/ pass 1$/m))],
   ['npx fulcrum chaos partition "n1 | n2 n3"', prints(/n1 > n2 +cut/)],
@@ -45,7 +39,6 @@ export const STEPS: ReadonlyMap<string, Step> = new Map<string, Step>([
       t.regex(await second.run('npx fulcrum get greeting --level ALL'), /hello/);
     },
   ],
-  ['npx fulcrum chaos run split-brain', shortened('--policy PC/EC --seconds 8', prints(/Verdict: valid/))],
   [
     'npm start -- --direct',
     async (t, command, { first, second }) => {
@@ -54,6 +47,21 @@ export const STEPS: ReadonlyMap<string, Step> = new Map<string, Step>([
       t.regex(await second.run('npx fulcrum get greeting'), /hello/, 'the data is kept');
     },
   ],
+  ['npm run example rate-limited-api', example('rate-limited-api')],
+  ['fulcrum balance', withNpx(runsUntilInterrupted('--port 0', /ready[^]*Ctrl-C stops/))],
+  ['npx fulcrum top', runsUntilInterrupted('', /policy PC\/EC[^]*Consistency levels/)],
+  ['npm run example order-intake', example('order-intake')],
+  ['fulcrum gateway', withNpx(serves('--port 0', /gateway at (\S+) for/, '/', /<title>/))],
+]);
+
+/** All commands. Those added here install, run a benchmark, or repeat what other real-process tests check. */
+export const FRESH_CLONE_STEPS: Steps = new Map<string, Step>([
+  ...BUILT_CHECKOUT_STEPS,
+  ['npm start', startsCluster(/installing dependencies[^]*building[^]*n1 [^]*n2 [^]*n3 /)],
+  // One file only. CI runs the whole quick suite itself.
+  ['npm test', shortened('-- test/core/register/ballot.test.ts', prints(/^[1-9]\d* passed, 0 failed$/m))],
+  ['npm install PATH/TO/fulcrum', installsInOwnProject],
+  ['npx fulcrum chaos run split-brain', shortened('--policy PC/EC --seconds 8', prints(/Verdict: valid/))],
   [
     'npm start -- --zones eu,us,ap --folder .fulcrum-zones',
     async (t, command, { third }) => {
@@ -75,17 +83,18 @@ export const STEPS: ReadonlyMap<string, Step> = new Map<string, Step>([
       prints(/^\| Page of 50 items +\| +4 \| +[1-9]/m),
     ),
   ],
-  ['npm run example rate-limited-api', example('rate-limited-api')],
   ['npm run bench -- --paging', prints(/cursor: of \d+ unmodified keys, 0 repeated, 0 skipped/)],
-  ['fulcrum balance', withNpx(runsUntilInterrupted('--port 0', /ready[^]*Ctrl-C stops/))],
   ['npm run bench -- --balancing', shortened('--seconds 0.2 --keys 50', prints(/^\| L4 /m, /^\| L7, n3 paused /m))],
   ['npx fulcrum chaos sdk', showsBenefitOfBreakers],
   ['npx fulcrum tour', prints(/^1 {2}\w/m, /^6 {2}\w/m, /See it live/)],
-  ['npx fulcrum top', runsUntilInterrupted('', /policy PC\/EC[^]*Consistency levels/)],
-  ['npm run example order-intake', example('order-intake')],
-  ['fulcrum gateway', withNpx(serves('--port 0', /gateway at (\S+) for/, '/', /<title>/))],
   ['npm run bench -- --edge', shortened('--seconds 0.1 --keys 50', prints(/^\| given \| 100 \|/m))],
 ]);
+
+function startsCluster(pattern: RegExp): Step {
+  return async (t, command, { first }) => {
+    t.regex(await startCluster(t, first, `${command} --`), pattern);
+  };
+}
 
 /** The command exits with 0 in the second terminal, and its output matches every pattern. */
 function prints(...patterns: readonly RegExp[]): Step {

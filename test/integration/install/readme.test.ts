@@ -1,43 +1,15 @@
-/** Runs every command of the README, in the README's order, in a fresh clone. */
-import { mkdtempSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+/** Runs the README's everyday commands on this build. readme-clone.release.test.ts runs all commands in a fresh clone. */
+import { copyFile, mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import test from 'ava';
-import { commandsIn, README } from '../../docs/readme.js';
-import { unbuiltClone } from './project.js';
-import { STEPS, type Reader } from './readme-steps.js';
-import { Terminal } from './terminal.js';
+import { CHECKOUT } from '../cli/consumer-project.js';
+import { BUILT_CHECKOUT_STEPS } from './readme-steps.js';
+import { walkThroughReadme } from './walk-through.js';
 
-/** Settings that would change the output, or point commands at the developer's own cluster or proxies. */
-const UNSET = /^(FULCRUM_|TOXIPROXY_|GIT_|NODE_TEST_|FORCE_COLOR$)/;
-
-const folder = mkdtempSync(join(tmpdir(), 'fulcrum-readme-'));
-const clone = join(folder, 'fulcrum');
-const env = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !UNSET.test(name))),
-  npm_config_prefer_offline: 'true',
-  npm_config_update_notifier: 'false',
-};
-const reader: Reader = {
-  first: new Terminal(clone, env),
-  // Only `npm start` may download packages. The private cache takes the link to the clone that npx creates.
-  second: new Terminal(clone, { ...env, npm_config_offline: 'true', npm_config_cache: join(folder, 'cache') }),
-  third: new Terminal(clone, env),
-};
-
-test.before(() => unbuiltClone(clone).then(() => undefined));
-
-test.after.always(async () => {
-  await Promise.all([reader.first, reader.second, reader.third].map((terminal) => terminal.interrupt()));
-  await rm(folder, { recursive: true, force: true });
-});
-
-for (const command of commandsIn(README)) {
-  test.serial(command, async (t) => {
-    t.timeout(900_000);
-    const step = STEPS.get(command);
-    if (step === undefined) t.fail('This command has no step in readme-steps.ts.');
-    else await step(t, command, reader);
-  });
+/** Makes a folder that works like the built checkout, so that the commands write nothing into the checkout itself. */
+async function linkedCheckout(folder: string): Promise<void> {
+  await mkdir(folder);
+  await copyFile(join(CHECKOUT, 'package.json'), join(folder, 'package.json'));
+  for (const name of ['dist', 'scripts', 'src']) await symlink(join(CHECKOUT, name), join(folder, name));
 }
+
+walkThroughReadme(BUILT_CHECKOUT_STEPS, linkedCheckout);

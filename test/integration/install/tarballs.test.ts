@@ -5,9 +5,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import test from 'ava';
 import { build } from 'esbuild';
@@ -16,19 +16,29 @@ import { CHECKOUT, COMPILER, temporaryFolder } from '../cli/consumer-project.js'
 import { ownPorts } from '../cli/run-cli.js';
 import { asJestTest, asScript, HARNESS_PROGRAM, sdkProgram } from './programs.js';
 import { Project, tarballs } from './project.js';
-import { checkQuickStart } from './quick-start.js';
+import { CLIENT_PROGRAM, FULL_PROGRAM, outputOf } from './strict-programs.js';
 
 const JEST = 'jest@30.5.2';
 const PACKAGES = ['fulcrum-kv', 'fulcrum-client'];
+const CLIENT_PACKAGES_MAX = 11;
+const CLIENT_BYTES_MAX = 5_000_000;
+
+interface LockFile {
+  readonly packages: Readonly<Record<string, { readonly hasInstallScript?: boolean }>>;
+}
 
 const folder = mkdtempSync(join(tmpdir(), 'fulcrum-install-'));
 const cluster = join(folder, 'project', '.fulcrum');
 const programs = [...PACKAGES.map((name) => sdkProgram(name, cluster)), HARNESS_PROGRAM];
+let packed: string[];
 let project: Project;
+let addresses: string[];
 
 test.before(async () => {
-  project = await Project.install(join(folder, 'project'), JEST, ...(await tarballs(join(folder, 'packed'))));
-  await project.npx('fulcrum', 'up', '--detach', ...(await ownPorts()));
+  packed = await tarballs(join(folder, 'packed'));
+  project = await Project.install(join(folder, 'project'), ...packed);
+  const report = await project.npx('fulcrum', 'up', '--detach', '--json', ...(await ownPorts()));
+  addresses = (JSON.parse(report) as { nodes: { address: string }[] }).nodes.map(({ address }) => address);
 });
 
 test.after.always(async () => {
@@ -36,16 +46,70 @@ test.after.always(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
+test.serial('the fulcrum command works, and finds its version and its scenarios', async (t) => {
+  await project.npx('fulcrum', 'put', 'greeting', 'hello');
+  t.regex(await project.npx('fulcrum', 'get', 'greeting'), /hello/);
+  t.regex(await project.npx('fulcrum', '--version'), /^\d+\.\d+\.\d+/);
+  t.regex(await project.npx('fulcrum', 'chaos', 'scenarios'), /split-brain/);
+  const command = join(project.folder, 'node_modules', '.bin', 'fulcrum');
+  await t.throwsAsync(new Project(folder).run(command, 'get', 'k'), { message: /There is no cluster.*fulcrum up/ });
+});
+
+test.serial('every entry point of fulcrum-kv compiles under strict settings and works', async (t) => {
+  t.deepEqual(await outputOf(FULL_PROGRAM, project), {
+    text: 'hello',
+    guarantee: 'linearizable',
+    code: 'INVALID_ARGUMENT',
+    breaker: 'open',
+    cuts: 2,
+    verdict: 'valid',
+  });
+});
+
+test.serial('fulcrum-client is small, has no native code, and works on its own', async (t) => {
+  const tarball = packed.find((path) => basename(path).startsWith('fulcrum-client'))!;
+  const alone = await Project.install(join(folder, 'alone'), tarball);
+  const lock = JSON.parse(await readFile(join(alone.folder, 'package-lock.json'), 'utf8')) as LockFile;
+  const packages = Object.entries(lock.packages).filter(([path]) => path !== '');
+  t.true(packages.length >= 1 && packages.length <= CLIENT_PACKAGES_MAX, `${packages.length} packages`);
+  t.deepEqual(
+    packages.filter(([, { hasInstallScript }]) => hasInstallScript),
+    [],
+  );
+  const files = await filesBelow(join(alone.folder, 'node_modules'));
+  const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
+  t.true(bytes < CLIENT_BYTES_MAX, `${bytes} bytes`);
+  t.deepEqual(
+    files.filter(({ path }) => /\.(node|gyp|wasm)$/.test(path)),
+    [],
+  );
+  t.log(`${packages.length} packages, ${(bytes / 1e6).toFixed(1)} MB`);
+
+  t.deepEqual(await outputOf(CLIENT_PROGRAM, alone, ...addresses), {
+    guarantee: 'linearizable',
+    value: 'second',
+    seen: ['alone/a=first', 'alone/b=second'],
+    up: 3,
+    watched: 'alone/a',
+    isOurs: true,
+    lacksDriver: true,
+    patterns: 'function',
+  });
+});
+
 test.serial('every entry point works under Jest without configuration', async (t) => {
+  // Jest is installed elsewhere, because it brings Node's types, which the packages must not need.
+  const tools = await Project.install(join(folder, 'tools'), JEST);
+  const jest = join(tools.folder, 'node_modules', '.bin', 'jest');
   for (const [index, program] of programs.entries()) await project.write(`${index}.test.js`, asJestTest(program));
-  const report = await project.npx('jest', '--json', '--runInBand', '--cacheDirectory', join(folder, 'cache'));
+  const report = await project.run(jest, '--json', '--runInBand', '--cacheDirectory', join(folder, 'cache'));
   t.like(JSON.parse(report), { success: true, numPassedTests: programs.length });
 });
 
 test.serial('every entry point compiles and runs in a CommonJS TypeScript project', async (t) => {
   for (const [index, program] of programs.entries()) await project.write(`${index}.ts`, asScript(program));
   const compilerOptions = { module: 'Node16', target: 'ES2022', lib: ['ESNext', 'DOM'], types: [], strict: true };
-  await project.write('tsconfig.json', JSON.stringify({ compilerOptions }));
+  await project.write('tsconfig.json', JSON.stringify({ compilerOptions, include: ['*.ts'] }));
   await project.node(COMPILER);
   // The legacy resolver, which ignores `exports`, exists only in TypeScript 6 and earlier.
   const legacy = ['--module', 'commonjs', '--moduleResolution', 'node10', '--ignoreDeprecations', '6.0'];
@@ -87,4 +151,8 @@ test.serial('the Redis endpoint runs Lua scripts after installing from a tarball
   t.is(await redis.ask('EVAL', 'return redis.call("INCR", KEYS[1])', 1, 'script'), 1);
 });
 
-test.serial('the quick start works after installing from a tarball', (t) => checkQuickStart(t, project));
+async function filesBelow(folder: string): Promise<{ readonly path: string; readonly bytes: number }[]> {
+  const entries = await readdir(folder, { recursive: true, withFileTypes: true });
+  const paths = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
+  return Promise.all(paths.map(async (path) => ({ path, bytes: (await stat(path)).size })));
+}
