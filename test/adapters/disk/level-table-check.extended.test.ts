@@ -7,6 +7,7 @@ import { openLevelStore } from '../../../src/adapters/disk/level-store.js';
 import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
 import { textOf, textRecord } from '../../conformance/records.js';
 import { read, write } from '../../conformance/store-calls.js';
+import { until } from '../../until.js';
 
 /** Size of a table's footer. LevelDB reads only its leading handles and the final 8-byte magic number. */
 const FOOTER_BYTES = 48;
@@ -75,11 +76,13 @@ test('after compaction the new tables are verified and the obsolete ones are ign
   const { folder, keys, name, table } = await written(t, 4);
   const store = await openLevelStore({ folder, writeBufferBytes: 64 * 1024 });
   const filling = Array.from({ length: 2_000 }, (_, index) => `some/long/prefix/of/a/key/${index}/more`);
-  while ((await readdir(folder)).includes(name))
+  await until(async () => {
     await write(
       store,
       filling.map((key) => ({ key, record: textRecord(key) })),
     );
+    return !(await readdir(folder)).includes(name);
+  }, 'the table is compacted');
   await store.close();
   await writeFile(join(folder, name), flipped(table, 20));
   const copy = `${folder}-copy`;

@@ -1,16 +1,17 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { requiredLookup, resolveHost } from '../../../src/adapters/system/host-lookup.js';
+import { until } from '../../until.js';
 import { fakeDns } from './fake-dns.js';
 
 const addressOf = async (name: string): Promise<string> => (await resolveHost(name))[0]!.address;
 
 /** Resolves the name until the resolver is asked again, and returns that call's result. */
-async function afterRefresh(name: string): Promise<string> {
-  for (const before = fakeDns.count(name); ; await sleep(5)) {
+function afterRefresh(name: string): Promise<string> {
+  const before = fakeDns.count(name);
+  return until<string>(async () => {
     const address = await addressOf(name);
-    if (fakeDns.count(name) > before) return address;
-  }
+    return fakeDns.count(name) > before && address;
+  });
 }
 
 test.serial('many connections share one look-up per name, and at most two look-ups run at once', async (t) => {
@@ -31,7 +32,7 @@ test.serial('the cached address is used during a slow DNS lookup, and the new on
   await resolveHost('moved.test');
   fakeDns.names.set('moved.test', { delayMs: 400, address: '127.0.0.2' });
   t.is(await afterRefresh('moved.test'), '127.0.0.1');
-  while (fakeDns.running > 0) await sleep(5);
+  await until(() => fakeDns.running === 0);
   t.is(await addressOf('moved.test'), '127.0.0.2');
 });
 

@@ -4,6 +4,7 @@ import type { Session } from '../../../src/client/session/session.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { MutateRequest } from '../../../src/core/request.js';
 import { Seeded } from '../../chaos/support/seeded.js';
+import { until } from '../../until.js';
 import { connected, fails, opening, createFixture, type Connected } from '../client-fixture.js';
 import { LaggingReplicas } from '../lagging-replicas.js';
 
@@ -129,7 +130,7 @@ test('a write ordered before a state that the session has seen is reported as su
   replicas.writeAhead('n1', 'k', theirs, 2_000);
   const session = client.session();
   const seen = async (): Promise<unknown> => (await done(session.get('k', ONE))).value;
-  while ((await seen()) === undefined);
+  await until(async () => (await seen()) !== undefined);
   const told: boolean[] = [];
   for (let i = 0; i < 4; i += 1) told.push((await done(session.put('k', 'mine', ONE))).receipt.superseded);
   t.deepEqual(told, [true, true, true, true]);
@@ -150,7 +151,7 @@ test('a value that a session saw expire does not reappear from a node with a slo
   t.true((await done(aware.get('k', ONE))).found);
   replicas.fast.add('n1');
   for (const session of [unaware, aware]) {
-    while ((await done(session.get('k', ONE))).found);
+    await until(async () => !(await done(session.get('k', ONE))).found);
     const again = client.session(session.token);
     for (let i = 0; i < 3; i += 1) {
       t.false((await done(session.get('k', ONE))).found);

@@ -4,6 +4,7 @@ import { setImmediate as turnOfTheLoop } from 'node:timers/promises';
 import test from 'ava';
 import { Packr } from 'msgpackr';
 import { valueReply } from '../../client/fake-cluster.js';
+import { until } from '../../until.js';
 import { pumped, served, type Served } from './gateway-rig.js';
 
 test('JSON, text and bytes can be read back immediately after a write', async (t) => {
@@ -147,7 +148,7 @@ test('a client that disconnects does not cancel a read shared with another clien
   t.like(await leaving, { name: 'AbortError' });
   const failures = async (): Promise<number> =>
     ((await (await ask('/cache')).json()) as { lookups: { failed: number } }).lookups.failed;
-  while ((await failures()) === 0) await turnOfTheLoop();
+  await until(async () => (await failures()) > 0);
   cluster.script = script;
   for (const { pipe, sent, request } of cluster.received) pipe.answer(sent, registers.answer(request)!);
   t.is(await (await pumped(here, staying)).text(), 'v');
