@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
@@ -22,6 +23,7 @@ import { until } from '../../until.js';
 import { cliIn, ownPorts, RunningCli, workFolder, type Finished } from './run-cli.js';
 import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
 
+const BETWEEN_WRITES_MS = 20;
 const KEYS = Array.from({ length: 400 }, (_, index) => `key/${index}`);
 
 interface BackedUp {
@@ -91,7 +93,11 @@ class Counting {
   }
 
   async #count(client: Client): Promise<void> {
-    for (; !this.#isEnough; this.acknowledged += 1) await client.put('counter', this.acknowledged + 1);
+    while (!this.#isEnough) {
+      await client.put('counter', this.acknowledged + 1);
+      this.acknowledged += 1;
+      await sleep(BETWEEN_WRITES_MS);
+    }
   }
 }
 
@@ -130,7 +136,7 @@ test('a backup taken under load with a node down restores identical records into
   await client.close();
 
   t.regex((await run('restore', 'b', '--cluster', cluster.file)).err, /already has data/);
-  for (const nodes of ['5', '1']) {
+  for (const nodes of ['4', '1']) {
     const file = join(folder, nodes, 'cluster.json');
     await saidBy(t, run('restore', 'b', '--cluster', nodes, '--nodes', nodes, '--json'));
     await saidBy(t, run('up', '--cluster', nodes, '--detach', '--json'));
@@ -186,6 +192,7 @@ test('a backup during a partition warns about the missing node, and fails at lev
   }
 
   await cluster.heal();
+  await untilAnswered(() => beyond.get('stock', { level: 'ALL' }));
   await until(async () => (await backup('--level', 'ALL')).code === 0);
   t.is(await backedUp(join(folder, 'b'), 'stock'), 2);
   t.notRegex((await backup('--verify')).err, /warning/);
@@ -198,11 +205,11 @@ test('neither a backup nor a restore is faster than --rate allows', async (t) =>
   await using client = await cluster.connect({ timeoutMs: 30_000 });
   await client.putMany(KEYS.map((key) => ({ key, value: 'x'.repeat(1_000) })));
   for (const [command, where] of Object.entries({ backup: cluster.file, restore: 'new' })) {
-    const limited = run(command, 'b', '--cluster', where, '--rate', '100000', '--json');
+    const limited = run(command, 'b', '--cluster', where, '--rate', '200000', '--json');
     const { keys, seconds } = await saidBy<{ keys: number; seconds: number }>(t, limited);
     t.is(keys, KEYS.length);
     // Assert only a lower bound on the duration, so that a slow machine cannot fail the test.
-    t.true(seconds >= 4, `${command} of 400 kB took ${seconds} s`);
+    t.true(seconds >= 2, `${command} of 400 kB took ${seconds} s`);
   }
 });
 

@@ -13,7 +13,7 @@ interface Status {
   readonly faults: readonly { readonly label: string; readonly from: string; readonly to: string }[];
 }
 
-test.serial('chaos injects, lists and heals network and process faults', async (t) => {
+test.serial('chaos injects, lists and heals network, process, clock and disk faults', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   t.is((await fulcrum('up', '--chaos', '--detach', ...(await ownPorts()))).code, 0);
@@ -37,26 +37,34 @@ test.serial('chaos injects, lists and heals network and process faults', async (
   t.is(hurt.faults.length, 5);
   t.is((await fulcrum('chaos', 'resume', 'n1')).code, 0);
   t.is((await fulcrum('chaos', 'kill', 'n1')).code, 0);
-  t.is((await fulcrum('chaos', 'skew', 'n2', '+1h')).code, 0);
+  const skewed = await fulcrum('chaos', 'skew', 'n2', '+1h', '--drift', '5%', '--json');
+  t.is(skewed.code, 0, skewed.err);
+  const clock = JSON.parse(skewed.out) as { clockErrorMs: number; driftPpm: number };
+  t.true(clock.clockErrorMs >= 3_600_000);
+  t.is(clock.driftPpm, 50_000);
   t.is((await fulcrum('chaos', 'disk', 'n2', '20ms')).code, 0);
+  t.regex((await fulcrum('chaos', 'status')).out, /n2 running, .*clock \+36\d+ ms.*disk 20 ms slower/);
   t.truthy((await status()).nodes[1]?.inside);
 
   const healed = JSON.parse((await fulcrum('chaos', 'heal', '--json')).out) as { started: string[]; healed: unknown[] };
   t.deepEqual(healed.started, ['n1']);
   t.is(healed.healed.length, 5);
-  t.deepEqual((await status()).faults, []);
-  t.is((await status()).nodes[1]?.inside, null);
+  const after = await status();
+  t.deepEqual(after.faults, []);
+  t.is(after.nodes[1]?.inside, null);
   t.is((await fulcrum('get', 'key', '--level', 'ALL')).out, 'during');
 
   t.is((await fulcrum('chaos', 'partition', 'n1 | n4')).code, 2);
   t.is((await fulcrum('chaos', 'resume', 'n9')).code, 2);
+  t.is((await fulcrum('chaos', 'skew', 'n1', 'soon')).code, 2);
+  t.is((await fulcrum('chaos', 'disk', 'n7', 'stalled')).code, 2);
   t.is((await fulcrum('chaos', 'weather')).code, 2);
   t.is((await fulcrum('chaos')).code, 2);
   t.is((await fulcrum('down')).code, 0);
   if (toxiproxy?.kind !== 'given') await t.throwsAsync(fetch(`${toxiproxy?.url}/version`));
 });
 
-test.serial('a network fault on a cluster without proxies fails and suggests up --chaos', async (t) => {
+test.serial('network and clock faults fail on a cluster without proxies, and suggest up --chaos', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   await fulcrum('up', '--detach', '--nodes', '2', ...(await ownPorts()));
@@ -65,6 +73,9 @@ test.serial('a network fault on a cluster without proxies fails and suggests up 
   t.regex(err, /Cluster .* runs without proxies.*npx fulcrum down && npx fulcrum up --chaos/);
   const { out } = await fulcrum('chaos', 'latency', 'n1', 'n2', '10ms', '--json');
   t.is((JSON.parse(out) as { error: { code: string } }).error.code, 'UNAVAILABLE');
+  const skewed = await fulcrum('chaos', 'skew', 'n1', '+1h');
+  t.is(skewed.code, 2);
+  t.regex(skewed.err, /fault injection is not enabled.*up --chaos/);
   t.regex((await fulcrum('up', '--chaos', '--detach')).err, /is already running without proxies/);
   t.is((await fulcrum('chaos', 'pause', 'n2')).code, 0);
   t.is((await fulcrum('chaos', 'heal')).code, 0);
@@ -142,4 +153,13 @@ test.serial('faults reach a node that was removed and added again under the same
     const { code, err } = await fulcrum(...command);
     t.is(code, 0, `${command.join(' ')}: ${err}`);
   }
+});
+
+test.serial('the scenarios are listed, and an unknown one is refused with their names', async (t) => {
+  const cli = cliIn(await workFolder(t));
+  const listed = JSON.parse((await cli('chaos', 'scenarios', '--json')).out) as { name: string }[];
+  t.true(listed.some(({ name }) => name === 'split-brain'));
+  const { code, err } = await cli('chaos', 'run', 'split-brian');
+  t.is(code, 2);
+  t.regex(err, /split-brain/);
 });

@@ -6,7 +6,7 @@ import { RunningCli, type Finished } from './run-cli.js';
 
 let cluster: LocalCluster;
 test.before(async () => {
-  cluster = await sharedCluster();
+  cluster = await sharedCluster({ nodes: 1 });
 });
 
 function run(...args: readonly string[]): Promise<Finished> {
@@ -50,7 +50,7 @@ test.serial('put --op-id applies a write once and rejects a different value with
 });
 
 test.serial('put --ttl makes the value expire and rejects invalid durations', async (t) => {
-  t.is((await run('put', 'short', 'x', '--ttl', '900ms')).code, 0);
+  t.is((await run('put', 'short', 'x', '--ttl', '50ms')).code, 0);
   t.true(await waitUntil(async () => (await run('get', 'short')).code === 1, 60_000));
   for (const ttl of ['30', 's', '0s', '-1s', '1w', '1 s']) t.is((await run('put', 'short', 'x', '--ttl', ttl)).code, 2);
 });

@@ -8,16 +8,13 @@ import { RunningCli, workFolder, type Finished } from './run-cli.js';
 
 test('a real data set is the same after import and export, sorted by key, with the rate printed', async (t) => {
   t.timeout(300_000);
-  await using cluster = await startCluster();
+  await using cluster = await startCluster({ nodes: 1 });
   const folder = await workFolder(t);
   const lines = (await words()).map((word, index) => JSON.stringify({ key: word, value: index }));
   await writeFile(join(folder, 'words.ndjson'), `${lines.join('\n')}\n`);
   const nodes = ['--nodes', cluster.addresses.join(',')];
 
-  const runImport = (): Promise<Finished> => new RunningCli(folder, ['import', 'words.ndjson', ...nodes]).finished;
-  let imported = await runImport();
-  // Retry, because a node that stalls briefly on a busy machine can appear to have clock skew.
-  while (/CLOCK_SKEW.*Importing again is safe/s.test(imported.err)) imported = await runImport();
+  const imported = await new RunningCli(folder, ['import', 'words.ndjson', ...nodes]).finished;
   t.is(imported.code, 0, imported.err);
   t.regex(
     imported.out,

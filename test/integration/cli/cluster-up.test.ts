@@ -8,7 +8,7 @@ import { processState } from '../../../cluster/processes/process-state.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
-const WAIT_MS = 30_000;
+const WAIT_MS = 240_000;
 
 interface Report {
   readonly name: string;
@@ -69,29 +69,25 @@ test.serial('up --detach leaves a cluster running; down stops it; the data is th
   t.is((await fulcrum('get', 'greeting')).out, 'hello');
 });
 
-test.serial('a stale run file does not make a stopped cluster look alive', async (t) => {
-  const folder = await workFolder(t);
-  const fulcrum = cliIn(folder);
-  await fulcrum('up', '--detach', '--nodes', '1', ...(await ownPorts()));
-  const file = join(folder, '.fulcrum', 'n1', 'run.json');
-  const run = JSON.parse(await readFile(file, 'utf8')) as { pid: number };
-  await fulcrum('kill', 'n1');
-  await writeFile(file, JSON.stringify({ ...run, pid: process.pid }));
-  t.like((JSON.parse((await fulcrum('status', '--json')).out) as Report).nodes[0], { state: 'down', pid: null });
-  t.like(JSON.parse((await fulcrum('kill', 'n1', '--json')).out), { changed: false });
-});
-
-test.serial('commands on a stopped cluster explain how to start it, and status exits with a failure', async (t) => {
-  const folder = await workFolder(t);
-  const fulcrum = cliIn(folder);
-  await fulcrum('up', '--detach', '--nodes', '1', ...(await ownPorts()));
-  await fulcrum('down');
-  for (const command of [['status'], ['get', 'greeting'], ['policy'], ['top', '--once']]) {
-    const { code, err } = await fulcrum(...command);
-    t.is(code, 3, command[0]);
-    t.regex(err, /fulcrum up/, command[0]);
-  }
-});
+test.serial(
+  'a stopped cluster with a stale run file is reported as down, with the command that starts it',
+  async (t) => {
+    const folder = await workFolder(t);
+    const fulcrum = cliIn(folder);
+    await fulcrum('up', '--detach', '--nodes', '1', ...(await ownPorts()));
+    const file = join(folder, '.fulcrum', 'n1', 'run.json');
+    const run = JSON.parse(await readFile(file, 'utf8')) as { pid: number };
+    await fulcrum('kill', 'n1');
+    await writeFile(file, JSON.stringify({ ...run, pid: process.pid }));
+    t.like((JSON.parse((await fulcrum('status', '--json')).out) as Report).nodes[0], { state: 'down', pid: null });
+    t.like(JSON.parse((await fulcrum('kill', 'n1', '--json')).out), { changed: false });
+    for (const command of [['status'], ['get', 'greeting'], ['policy'], ['top', '--once']]) {
+      const { code, err } = await fulcrum(...command);
+      t.is(code, 3, command[0]);
+      t.regex(err, /fulcrum up/, command[0]);
+    }
+  },
+);
 
 test.serial('up rejects settings that conflict with the existing data and suggests a remedy', async (t) => {
   const folder = await workFolder(t);

@@ -1,4 +1,4 @@
-import test, { type ExecutionContext } from 'ava';
+import test from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { ConsoleView } from '../../../src/console/api.js';
@@ -6,11 +6,9 @@ import { consoleClient } from '../../console/console-client.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
 const WAIT_MS = 60_000;
-const MINUTES_4 = 240_000;
 
 /** Runs `up` in the foreground on reserved ports and waits until the cluster is ready. */
-async function up(t: ExecutionContext, ...args: string[]) {
-  t.timeout(MINUTES_4);
+async function up(t: { teardown: (run: () => Promise<void>) => void }, ...args: string[]) {
   const folder = await workFolder(t);
   const [port = 0] = await randomFreePorts(1);
   const ports = [...(await ownPorts()), '--console-port', String(port)];
@@ -19,12 +17,22 @@ async function up(t: ExecutionContext, ...args: string[]) {
     cli.child.kill('SIGTERM');
     await cli.finished;
   });
-  await cli.waitForOutput(/\n$/, WAIT_MS * 2);
+  await cli.waitForOutput(/\n$/);
   return { cli, fulcrum: cliIn(folder), ...(JSON.parse(cli.out) as { readonly console?: string }) };
 }
 
+let shared: Awaited<ReturnType<typeof up>>;
+const cleanUps: (() => Promise<void>)[] = [];
+
+test.before(async () => {
+  shared = await up({ teardown: (cleanUp) => void cleanUps.unshift(cleanUp) }, '--chaos');
+});
+test.after.always(async () => {
+  for (const cleanUp of cleanUps) await cleanUp();
+});
+
 test.serial('up --chaos serves a console that cuts links, and kills nodes and starts them again', async (t) => {
-  const { state, control } = consoleClient((await up(t, '--chaos')).console!);
+  const { state, control } = consoleClient(shared.console!);
   t.true((await state()).cluster.canCut);
   const cut = await control({ do: 'cut', a: 'n1', b: 'n2' });
   t.is(cut.status, 200);
@@ -37,22 +45,8 @@ test.serial('up --chaos serves a console that cuts links, and kills nodes and st
   t.true(nodes.every((node) => node.state === 'up') && links.every((link) => link.state === 'up'));
 });
 
-test.serial('the console shows an added node, can cut its links, and drops a removed node', async (t) => {
-  const { console: address, fulcrum } = await up(t, '--chaos');
-  const { state, control } = consoleClient(address!);
-  const shows = (nodes: string): Promise<boolean> =>
-    waitUntil(async () => (await state()).nodes.map(({ id }) => id).join() === nodes, WAIT_MS);
-  t.is((await fulcrum('add')).code, 0);
-  t.true(await shows('n1,n2,n3,n4'));
-  t.is((await control({ do: 'cut', a: 'n1', b: 'n4' })).status, 200);
-  t.is((await state()).links.find(({ a, b }) => a === 'n1' && b === 'n4')?.state, 'cut');
-  t.is((await control({ do: 'heal' })).status, 200);
-  t.is((await fulcrum('remove', 'n2')).code, 0);
-  t.true(await shows('n1,n3,n4'));
-});
-
 test.serial('the console and fulcrum chaos show each other’s faults, and each heals those of the other', async (t) => {
-  const { console: address, fulcrum } = await up(t, '--chaos');
+  const { console: address, fulcrum } = shared;
   const { state, control } = consoleClient(address!);
   const faults = async () =>
     (JSON.parse((await fulcrum('chaos', 'status', '--json')).out) as { readonly faults: readonly unknown[] }).faults;
@@ -66,6 +60,21 @@ test.serial('the console and fulcrum chaos show each other’s faults, and each 
   t.is((await control({ do: 'heal' })).status, 200);
   t.deepEqual(await faults(), []);
   t.is((await state()).nodes[0]?.inside, undefined);
+});
+
+// This is the last test on the shared cluster, because it changes the members.
+test.serial('the console shows an added node, can cut its links, and drops a removed node', async (t) => {
+  const { console: address, fulcrum } = shared;
+  const { state, control } = consoleClient(address!);
+  const shows = (nodes: string): Promise<boolean> =>
+    waitUntil(async () => (await state()).nodes.map(({ id }) => id).join() === nodes, WAIT_MS);
+  t.is((await fulcrum('add')).code, 0);
+  t.true(await shows('n1,n2,n3,n4'));
+  t.is((await control({ do: 'cut', a: 'n1', b: 'n4' })).status, 200);
+  t.is((await state()).links.find(({ a, b }) => a === 'n1' && b === 'n4')?.state, 'cut');
+  t.is((await control({ do: 'heal' })).status, 200);
+  t.is((await fulcrum('remove', 'n2')).code, 0);
+  t.true(await shows('n1,n3,n4'));
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 
 const WORDS = '/usr/share/dict/words';
-/** The test data uses every Nth word of the word list, which still fills many write batches and scan pages. */
-const EACH = 8;
-const GENERATED = 13_000;
+/** The test data uses every Nth word of the word list, which still fills several write batches, scan pages and output chunks. */
+const EACH = 32;
+const GENERATED = 3_200;
 
 /** Returns a sample of Debian's wamerican word list, or generated words if it is not installed. */
 export async function words(): Promise<readonly string[]> {

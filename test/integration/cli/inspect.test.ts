@@ -6,6 +6,7 @@ import { AdminPool } from '../../../src/adapters/grpc/admin/admin-pool.js';
 import { USERS_KEY } from '../../../src/core/permissions.js';
 import { connect } from '../../../src/index.js';
 import { until } from '../../until.js';
+import { connectToNode, untilAnswered } from '../calls/client-helpers.js';
 import { RunningCli, workFolder } from './run-cli.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
@@ -48,6 +49,8 @@ test.serial('inspect shows copies diverge in a partition and converge after it',
   const { out } = await run('stock');
   t.regex(out, /n1 +behind +1 .*n2 +newest +"\\u001b\[2J\\u009b".*The replicas differ: n1 is behind/s);
   await cluster.heal();
+  const healed = await connectToNode(t, cluster.nodes[0]!.address);
+  await until(async () => (await untilAnswered(() => healed.get('stock', { level: 'ONE' }))).value !== 1);
   await until(async () => (await json('stock')).verdict === 'converged');
   t.is((await run('never-written')).code, 1);
   await cluster.kill('n1');

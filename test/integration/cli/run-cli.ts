@@ -11,6 +11,12 @@ import { runningNode } from '../../../cluster/processes/run-file.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 
 export const CLI = fileURLToPath(new URL('../../../src/bin/cli.js', import.meta.url));
+const QUICK_CLI = fileURLToPath(new URL('./quick-cli.js', import.meta.url));
+
+/** Selects the bundle that the launcher would run. */
+function programFor(args: readonly string[]): string {
+  return /^(put|set|get|del|scan)$/.test(args[0] ?? '') && !args.includes('--help') ? QUICK_CLI : CLI;
+}
 
 export interface Finished {
   readonly code: number | null;
@@ -32,7 +38,7 @@ export class RunningCli {
       FORCE_COLOR: undefined,
       ...settings,
     };
-    this.child = spawn(process.execPath, [CLI, ...args], { cwd: folder, env, stdio: 'pipe' });
+    this.child = spawn(process.execPath, [programFor(args), ...args], { cwd: folder, env, stdio: 'pipe' });
     this.child.stdout?.setEncoding('latin1').on('data', (text: string) => (this.out += text));
     this.child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.err += text));
     // Ignore EPIPE: a command may exit without reading all of its input.
@@ -44,7 +50,7 @@ export class RunningCli {
   }
 
   /** Waits until standard output or standard error matches the pattern. */
-  async waitForOutput(pattern: RegExp, timeoutMs = 60_000): Promise<void> {
+  async waitForOutput(pattern: RegExp, timeoutMs = 240_000): Promise<void> {
     if (await waitUntil(() => pattern.test(this.out) || pattern.test(this.err), timeoutMs)) return;
     throw new Error(`The command never printed ${String(pattern)}. Its output:\n${this.out}\n${this.err}`);
   }

@@ -12,7 +12,7 @@ interface Document {
 }
 
 test.serial('scan has help text and succeeds with an empty result', async (t) => {
-  const cluster = await sharedCluster();
+  const cluster = await sharedCluster({ nodes: 1 });
   const fulcrum = cliIn(await workFolder(t));
   const help = await fulcrum('scan', '--help');
   t.regex(help.out, /\$ npx fulcrum scan --prefix user\//);
@@ -23,7 +23,7 @@ test.serial('scan has help text and succeeds with an empty result', async (t) =>
 });
 
 test.serial('scan prints lines that import reads and resumes from its cursor', async (t) => {
-  const cluster = await sharedCluster();
+  const cluster = await sharedCluster({ nodes: 1 });
   const fulcrum = cliIn(await workFolder(t));
   const nodes = ['--nodes', cluster.addresses.join(',')];
   const client = await clientOf(t, cluster);

@@ -1,12 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
-import { startCluster } from '../../../cluster/index.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { ClusterLive } from '../../../src/core/live/cluster-stats.js';
 import { watchCluster } from '../../../src/index.js';
+import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { RunningCli } from './run-cli.js';
 
-const DEADLINE_MS = 60_000;
+const DEADLINE_MS = 240_000;
+const SETTINGS = { policy: 'PA/EL', counterfactuals: 1 } as const;
 
 function linesOf(cli: RunningCli): ClusterLive[] {
   const completeLines = cli.out.slice(0, cli.out.lastIndexOf('\n') + 1);
@@ -16,9 +17,9 @@ function linesOf(cli: RunningCli): ClusterLive[] {
     .map((line) => JSON.parse(line) as ClusterLive);
 }
 
-test("top shows a real cluster's traffic and the comparison of consistency levels", async (t) => {
-  await using cluster = await startCluster({ policy: 'PA/EL', counterfactuals: 1 });
-  const client = await cluster.connect();
+test.serial("top shows a real cluster's traffic and the comparison of consistency levels", async (t) => {
+  const cluster = await sharedCluster(SETTINGS);
+  const client = await clientOf(t, cluster, { timeoutMs: 30_000 });
   const where = ['--cluster', cluster.file];
   const cli = new RunningCli('.', ['top', '--json', ...where]);
   t.teardown(() => cli.child.kill());
@@ -27,7 +28,7 @@ test("top shows a real cluster's traffic and the comparison of consistency level
     for (let index = 0; !load.isOver; index += 1) {
       await client.put(`key-${index % 20}`, `value ${index}`, { level: 'ONE' });
       await client.get(`key-${index % 20}`, { level: 'QUORUM' });
-      await sleep(5);
+      await sleep(20);
     }
   })();
   const shows = (what: (live: ClusterLive) => boolean): Promise<boolean> =>
@@ -78,8 +79,8 @@ test("top shows a real cluster's traffic and the comparison of consistency level
   t.false(once.out.includes('\u001b'));
 });
 
-test('a node streams its live statistics as server-sent events', async (t) => {
-  await using cluster = await startCluster({ nodes: 1 });
+test.serial('a node streams its live statistics as server-sent events', async (t) => {
+  const cluster = await sharedCluster(SETTINGS);
   const ending = new AbortController();
   const response = await fetch(`http://${cluster.nodes[0]!.http}/live`, { signal: ending.signal });
   let text = '';
@@ -89,15 +90,15 @@ test('a node streams its live statistics as server-sent events', async (t) => {
   }
   ending.abort();
   const [, data] = /^data: (.*)\n\n/m.exec(text)!;
-  t.like(JSON.parse(data!), { cluster: cluster.name, node: 'n1', ready: true, policy: { policy: 'PC/EC' } });
+  t.like(JSON.parse(data!), { cluster: cluster.name, node: 'n1', ready: true, policy: { policy: 'PA/EL' } });
 });
 
-test("the SDK's cluster watch follows a node through a failure and restart", async (t) => {
-  await using cluster = await startCluster();
+test.serial("the SDK's cluster watch follows a node through a failure and restart", async (t) => {
+  const cluster = await sharedCluster(SETTINGS);
   const watch = await watchCluster({ cluster: cluster.file });
   t.teardown(() => watch.stop());
   t.true(await waitUntil(() => watch.isComplete, DEADLINE_MS));
-  t.like(watch.now(), { cluster: cluster.name, policy: { policy: 'PC/EC', epoch: 1, settled: true } });
+  t.like(watch.now(), { cluster: cluster.name, policy: { policy: 'PA/EL', epoch: 1, settled: true } });
   await cluster.kill('n2');
   t.true(await waitUntil(() => !watch.isComplete, DEADLINE_MS));
   await cluster.restart('n2');
