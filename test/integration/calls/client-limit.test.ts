@@ -1,12 +1,15 @@
 import test from 'ava';
-import { startCluster } from '../../../cluster/index.js';
-import { connect, FulcrumError } from '../../../src/index.js';
+import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { connect, FulcrumError, type Client } from '../../../src/index.js';
+import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { putAll } from './client-helpers.js';
 import { codeOf, UnaryClient } from './unary-client.js';
 
 const LIMIT = { ratePerSecond: 50, burst: 20 };
+/** A repeated attempt would take another token. */
+const ONE_ATTEMPT = { attemptTimeoutMs: 30_000, timeoutMs: 30_000 };
 
-test.serial('a node rate-limits each client separately, and the SDK respects the limit', async (t) => {
+test.serial('the SDK respects the rate limit of a node', async (t) => {
   const cluster = await startCluster({ nodes: 1, clientLimit: LIMIT });
   t.teardown(() => cluster.stop());
   const nodes = cluster.addresses;
@@ -28,32 +31,31 @@ test.serial('a node rate-limits each client separately, and the SDK respects the
   const seconds = (performance.now() - startedMs) / 1_000;
   t.true(served >= 20);
   t.true(served <= 20 + seconds * 50, `${served} in ${seconds} s`);
+});
 
-  const other = await connect({ nodes, name: 'other', timeoutMs: 1_000 });
-  t.teardown(() => other.close());
-  const results = await Promise.allSettled(Array.from({ length: 200 }, (_, index) => other.put(`o${index}`, index)));
-  // Ignore errors with an unknown outcome: a timeout on a busy machine is unrelated to the rate limit.
-  const errors = results.flatMap((result) => {
-    const error = result.status === 'rejected' ? (result.reason as FulcrumError) : undefined;
-    return error?.definite ? [error] : [];
-  });
-  t.true(results.length - errors.length >= 20, 'another client has a limit of its own');
-  t.true(errors.length > 0);
-  for (const error of errors) {
-    t.is(error.code, 'THROTTLED', error.message);
-    t.true(error.retryAfterMs! > 0);
+/** Starts a node whose clients each get three calls, because the bucket does not refill during a test. */
+const threeCallsEach = (): Promise<LocalCluster> =>
+  sharedCluster({ nodes: 1, clientLimit: { ratePerSecond: 0.001, burst: 3 } });
+
+test.serial('a node rate-limits each SDK client separately, and does not store a throttled write', async (t) => {
+  const cluster = await threeCallsEach();
+  const named = (name: string): Promise<Client> => clientOf(t, cluster, { name, hedge: false, ...ONE_ATTEMPT });
+  const writer = await named('writer');
+  const keys = ['a', 'b', 'c', 'd', 'e'];
+  const results = await Promise.allSettled(keys.map((key) => writer.put(key, 1)));
+  const refused = keys.filter((_, index) => results[index]!.status === 'rejected');
+  t.is(refused.length, 2);
+  for (const result of results) {
+    if (result.status === 'fulfilled') continue;
+    t.like(result.reason, { code: 'THROTTLED', definite: true });
+    t.true((result.reason as FulcrumError).retryAfterMs! > 0);
   }
-  const refused = results.flatMap((result, index) =>
-    result.status === 'rejected' && (result.reason as FulcrumError).definite ? [`o${index}`] : [],
-  );
-  const reader = await connect({ nodes, name: 'reader' });
-  t.teardown(() => reader.close());
-  for (const key of refused.slice(0, 10)) t.false((await reader.get(key)).found, 'a throttled write is not stored');
+  const reader = await named('reader');
+  for (const key of refused) t.false((await reader.get(key)).found);
 });
 
 test.serial('unary gRPC clients are rate-limited by the name in their metadata', async (t) => {
-  const cluster = await startCluster({ nodes: 1, clientLimit: { ratePerSecond: 0.001, burst: 3 } });
-  t.teardown(() => cluster.stop());
+  const cluster = await threeCallsEach();
   const outcome = async (client: UnaryClient): Promise<string | undefined> => client.get('k').then(() => 'ok', codeOf);
   const [one, two] = ['one', 'two'].map((name) => new UnaryClient(cluster.addresses[0]!, name));
   t.teardown(() => [one, two].forEach((client) => client!.close()));

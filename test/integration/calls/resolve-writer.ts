@@ -1,12 +1,12 @@
 /** Child process that sends one put, prints its version or its error and operation ID, and waits to be killed. */
 import { connect, FulcrumError } from '../../../src/index.js';
 
-const [addresses = '', key = '', value = '', level = 'QUORUM', opId = ''] = process.argv.slice(2);
+const [addresses = '', timeoutMs = '', key = '', value = '', level = 'QUORUM', opId = ''] = process.argv.slice(2);
 const client = await connect({ nodes: addresses.split(','), hedge: false });
 process.stdout.write('connected\n');
 await new Promise((resolve) => process.stdin.once('data', resolve));
 try {
-  const options = { level: level as 'ONE' | 'QUORUM', timeoutMs: 1_500, ...(opId === '' ? {} : { opId }) };
+  const options = { level: level as 'ONE' | 'QUORUM', timeoutMs: Number(timeoutMs), ...(opId === '' ? {} : { opId }) };
   const { version } = await client.put(key, value, options);
   process.stdout.write(`${JSON.stringify({ version })}\n`);
 } catch (error) {

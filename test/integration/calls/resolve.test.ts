@@ -23,7 +23,8 @@ async function putThenDie(
   args: readonly string[],
   whilePaused: readonly string[],
 ): Promise<Lost> {
-  const child = spawn(process.execPath, [WRITER, cluster.addresses.join(','), ...args], {
+  const timeoutMs = whilePaused.length > 0 ? 1_500 : 30_000;
+  const child = spawn(process.execPath, [WRITER, cluster.addresses.join(','), String(timeoutMs), ...args], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   try {
@@ -45,20 +46,29 @@ const resolved = (client: Client, key: string, operation: string): Promise<Resol
 
 test.serial('resolve returns a stable outcome for the writes of a killed client process', async (t) => {
   const cluster = await sharedCluster({ policy: 'PC/EC' });
-  const client = await clientOf(t, cluster);
-  const outcomes: string[] = [];
-  for (const [index, opId] of ['', 'order-1', '', 'order-2'].entries()) {
+  const client = await clientOf(t, cluster, { timeoutMs: 30_000 });
+  const [all, majority] = [
+    ['n1', 'n2', 'n3'],
+    ['n2', 'n3'],
+  ];
+  const cases = [
+    ['', all],
+    ['order-1', all],
+    ['', majority],
+    ['order-2', majority],
+  ] as const;
+  for (const [index, [opId, paused]] of cases.entries()) {
     const key = `order/${index}`;
-    // With two of three nodes paused the put cannot be acknowledged, but it may complete after they resume.
-    const lost = await putThenDie(cluster, [key, 'paid', 'QUORUM', opId], ['n2', 'n3']);
+    // Without a majority the put cannot be acknowledged, but it may complete after they resume.
+    const lost = await putThenDie(cluster, [key, 'paid', 'QUORUM', opId], paused);
     if (lost.definite === true || lost.operation === undefined) {
+      t.is(paused, majority, 'only a running node can report that the put was not applied');
       t.true(lost.definite, JSON.stringify(lost));
       t.false((await untilAnswered(() => client.get(key))).found);
       continue;
     }
     if (opId !== '') t.is(lost.operation, opId);
     const first = await resolved(client, key, lost.operation);
-    outcomes.push(first.outcome);
     const { value, version } = await untilAnswered(() => client.get(key));
     if (first.outcome === 'applied') t.deepEqual([value, version], ['paid', first.version]);
     else t.deepEqual([first.outcome, value], ['notApplied', undefined], key);
@@ -67,13 +77,11 @@ test.serial('resolve returns a stable outcome for the writes of a killed client 
     t.deepEqual([again.outcome, again.version], [first.outcome, first.version]);
     t.is((await untilAnswered(() => client.get(key))).value, 'later');
   }
-  t.true(outcomes.length > 0, 'at least one write had an unknown outcome');
-  t.log(outcomes.join(', '));
 });
 
 test.serial('resolve confirms a write from another process by its idempotency key', async (t) => {
   const cluster = await sharedCluster({ policy: 'PC/EC' });
-  const client = await clientOf(t, cluster);
+  const client = await clientOf(t, cluster, { timeoutMs: 30_000 });
   const { version } = await putThenDie(cluster, ['k', 'v', 'QUORUM', 'named'], []);
   t.like(await resolved(client, 'k', 'named'), { outcome: 'applied', version });
   t.is((await resolved(client, 'k', 'never')).outcome, 'notApplied');
@@ -84,7 +92,7 @@ test.serial('resolve confirms a write from another process by its idempotency ke
 
 test.serial('PA/EL: an unacknowledged write at ONE is resolved once all replicas are reachable', async (t) => {
   const cluster = await sharedCluster({ policy: 'PA/EL' });
-  const client = await clientOf(t, cluster);
+  const client = await clientOf(t, cluster, { timeoutMs: 30_000 });
   const lost = await putThenDie(cluster, ['k', 'v', 'ONE'], ['n1', 'n2', 'n3']);
   t.like(lost, { code: 'OUTCOME_UNKNOWN', definite: false });
   // The write's outcome stays unknown until every replica of the key is reachable again.

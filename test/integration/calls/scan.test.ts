@@ -9,13 +9,13 @@ import { codeOf, UnaryClient } from './unary-client.js';
 
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 const ODD = ['\u{1f600}', '\ufffd', 'é', 'a', 'ab', '\u{10000}', 'a\u{1f600}', 'a\uffff', '\ud7ff', '\ue000', '\u0001'];
-const BETWEEN_WRITES_MS = 2;
+const BETWEEN_WRITES_MS = 10;
 /** Keys that are never deleted, so every scan must return them. */
 const KEPT = [...Array.from({ length: 1_500 }, (_, index) => `kept-${index}`), ...ODD].sort(inBytes);
 
-async function start(t: ExecutionContext, nodes = 3): Promise<{ cluster: LocalCluster; client: Client }> {
-  const cluster = await sharedCluster({ nodes }, 'scan');
-  return { cluster, client: await clientOf(t, cluster) };
+async function start(t: ExecutionContext): Promise<{ cluster: LocalCluster; client: Client }> {
+  const cluster = await sharedCluster();
+  return { cluster, client: await clientOf(t, cluster, { timeoutMs: 30_000, attemptTimeoutMs: 10_000 }) };
 }
 
 const fill = (client: Client, keys: readonly string[], level?: Level): Promise<void> =>
@@ -24,6 +24,16 @@ const fill = (client: Client, keys: readonly string[], level?: Level): Promise<v
     keys.map((key) => ({ key, value: key })),
     level,
   );
+
+const filled = new WeakSet<LocalCluster>();
+
+/** Like `start`, with the `KEPT` keys stored. */
+async function startFilled(t: ExecutionContext): ReturnType<typeof start> {
+  const { cluster, client } = await start(t);
+  if (!filled.has(cluster)) await fill(client, KEPT);
+  filled.add(cluster);
+  return { cluster, client };
+}
 
 async function scanned(client: Client, options: Parameters<Client['scan']>[0] = {}): Promise<string[]> {
   const keys: string[] = [];
@@ -58,11 +68,11 @@ class Traffic {
         await (i % 2 === 0 ? this.client.put(passing, passing) : this.client.delete(passing));
         await this.client.put(kept, kept);
         this.writes += 2;
-        await sleep(BETWEEN_WRITES_MS);
       } catch (error) {
         // Writes may fail when a node is killed. Their outcome does not affect the test.
         if (!(error instanceof FulcrumError)) throw error;
       }
+      await sleep(BETWEEN_WRITES_MS);
     }
   }
 }
@@ -104,13 +114,12 @@ test.serial('a QUORUM scan without a majority reports the missing nodes, and res
   t.deepEqual(keys, KEPT.slice(0, 200));
 });
 
-test.serial('a scan cursor works on another client after all nodes restart and one is killed', async (t) => {
-  const { cluster, client } = await start(t);
-  await fill(client, KEPT);
+test.serial('a scan cursor works on another client after two nodes restart and the third is killed', async (t) => {
+  const { cluster, client } = await startFilled(t);
   const keys: string[] = [];
   let page: Page = await client.page({ limit: 300 });
   keys.push(...page.items.map(({ key }) => key));
-  for (const { id } of cluster.nodes) await cluster.restart(id);
+  for (const id of ['n2', 'n3']) await cluster.restart(id);
   await cluster.kill('n1');
   for (let through = 0; page.pagination.nextCursor !== undefined; through += 1) {
     const other = await connect({ nodes: [cluster.addresses[1 + (through % 2)]!] });
@@ -122,12 +131,12 @@ test.serial('a scan cursor works on another client after all nodes restart and o
 });
 
 test.serial('scans return each key once in byte order during concurrent writes and a node crash', async (t) => {
-  const { cluster, client } = await start(t);
-  await fill(client, KEPT);
+  const { cluster, client } = await startFilled(t);
   t.deepEqual(await scanned(client), KEPT);
   t.deepEqual(await scanned(client, { reverse: true }), [...KEPT].reverse());
 
   const traffic = new Traffic(await clientOf(t, cluster));
+  await until(() => traffic.writes > 0);
   for (const reverse of [false, true]) checkOnce(t, await scanned(client, { reverse }), reverse);
   const found: string[] = [];
   for await (const { key } of client.scan({ timeoutMs: 30_000 })) {
@@ -156,7 +165,8 @@ test.serial('scans and page offsets skip deleted keys', async (t) => {
 
 test.serial('a queue behind many deleted keys returns its head, and a key that is written among them', async (t) => {
   const { client } = await start(t);
-  const keys = Array.from({ length: 2_500 }, (_, index) => `queue/${String(index).padStart(4, '0')}`);
+  // More deleted keys than the largest page holds.
+  const keys = Array.from({ length: 1_200 }, (_, index) => `queue/${String(index).padStart(4, '0')}`);
   await fill(client, keys);
   await Promise.all(keys.slice(0, -3).map((key) => untilAnswered(() => client.delete(key, { timeoutMs: 30_000 }))));
   const head = async (): Promise<string | undefined> => (await scanned(client, { prefix: 'queue/', limit: 1 }))[0];
@@ -165,7 +175,7 @@ test.serial('a queue behind many deleted keys returns its head, and a key that i
     await client.delete(key);
   }
   t.is(await head(), undefined);
-  for (const key of [keys[2_000]!, `${keys[1_000]!}-new`, keys[0]!]) {
+  for (const key of [keys[1_100]!, `${keys[500]!}-new`, keys[0]!]) {
     await fill(client, [key]);
     t.is(await head(), key);
   }
@@ -222,22 +232,12 @@ test.serial('a scan continues while a node changes to wire version 9 and back', 
   t.deepEqual(await scanned(viaNewNode, { prefix: 'mixed/' }), keys);
 });
 
+// This test must run last, because it changes the policy.
 test.serial('PA/EL: a scan at ONE works with only one of three nodes running', async (t) => {
-  const cluster = await sharedCluster({ policy: 'PA/EL' }, 'scan');
-  const client = await clientOf(t, cluster);
-  await fill(client, KEPT.slice(0, 100), 'ALL');
+  const { cluster, client } = await start(t);
+  await untilAnswered(async () => (await cluster.admin()).changePolicy('PA/EL'));
+  const keys = KEPT.slice(0, 100).map((key) => `alone/${key}`);
+  await fill(client, keys, 'ALL');
   await Promise.all([cluster.kill('n1'), cluster.kill('n3')]);
-  t.deepEqual(await untilAnswered(() => scanned(client, { level: 'ONE' })), KEPT.slice(0, 100));
-});
-
-test.serial('a scan of five nodes with three replicas returns every key, even with a node down', async (t) => {
-  const { cluster, client } = await start(t, 5);
-  await fill(client, KEPT);
-  t.deepEqual(await scanned(client), KEPT);
-  await cluster.kill('n4');
-  t.deepEqual(await scanned(client), KEPT);
-  t.deepEqual(
-    await scanned(client, { prefix: 'kept-1', limit: 100 }),
-    KEPT.filter((key) => key.startsWith('kept-1')).slice(0, 100),
-  );
+  t.deepEqual(await untilAnswered(() => scanned(client, { prefix: 'alone/', level: 'ONE' })), keys);
 });

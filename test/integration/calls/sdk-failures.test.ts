@@ -36,7 +36,7 @@ function nodeMetrics(client: Client, node: string): NodeMetrics {
 /** Returns a key whose writes `node` coordinates. */
 async function keyOf(client: Client, node: string): Promise<string> {
   for (let i = 0; i < 200; i += 1) {
-    const { receipt } = await client.put(`probe-${i}`, i);
+    const { receipt } = await client.put(`probe-${i}`, i, { timeoutMs: LONG_TIMEOUT_MS });
     if (receipt.coordinator === node) return `probe-${i}`;
   }
   throw new Error(`none of 200 keys has ${node} as its primary`);
@@ -61,20 +61,23 @@ test.serial('an idle client detects a paused node, reconnects, and uses the node
   client.onEvent((event) => told.push(event));
   await cluster.pause('n2');
   await until(() => !isConnected(client, 'n2'), 'n2 is marked as disconnected');
-  const { receipt } = await client.put(key, 'meanwhile');
+  const { receipt } = await client.put(key, 'meanwhile', { timeoutMs: LONG_TIMEOUT_MS });
   t.not(receipt.coordinator, 'n2');
   await until(() => !nodeMetrics(client, 'n2').silent, 'the connection to n2 is dropped');
   await cluster.resume('n2');
   await untilUsedAgain(client, key, 'n2');
+  // If n2 had lost its quorum, the client reports the failback only at the call after the first one that n2 serves.
+  await untilUsedAgain(client, key, 'n2');
   const kinds = told.filter((event) => 'node' in event && event.node === 'n2').map(({ kind }) => kind);
-  t.deepEqual(kinds.filter((kind) => kind === 'connection').length >= 2, true);
-  t.true(kinds.includes('failover') && kinds.includes('failback'));
+  t.true(kinds.filter((kind) => kind === 'connection').length >= 2, kinds.join());
+  t.true(kinds.includes('failover') && kinds.includes('failback'), kinds.join());
 });
 
 test.serial('the client fails over from a node killed under load, and uses it again after a restart', async (t) => {
-  const { cluster, client } = await start(t, { timeoutMs: LONG_TIMEOUT_MS });
+  // A killed node resets its connections, so no attempt has to time out.
+  const { cluster, client } = await start(t, { timeoutMs: LONG_TIMEOUT_MS, attemptTimeoutMs: LONG_TIMEOUT_MS });
   const key = await keyOf(client, 'n3');
-  const load = Promise.allSettled(Array.from({ length: 600 }, (_, index) => client.put(`load-${index}`, index)));
+  const load = Promise.allSettled(Array.from({ length: 200 }, (_, index) => client.put(`load-${index}`, index)));
   await cluster.kill('n3');
   const outcomes = await load;
   const failed = outcomes.flatMap((one) => (one.status === 'rejected' ? [(one.reason as FulcrumError).code] : []));
@@ -113,13 +116,13 @@ test.serial('QUORUM calls fail fast and list the nodes if two of three circuit b
 
 test.serial('close waits for in-flight calls, even if all nodes stall beyond the attempt timeout', async (t) => {
   const { cluster, client } = await start(t, { timeoutMs: LONG_TIMEOUT_MS });
+  await Promise.all(cluster.nodes.map(({ id }) => cluster.pause(id)));
   const ends = { served: 0, givenUp: 0 };
   for (let index = 0; index < 500; index += 1)
     client.put(`closing-${index}`, index).then(
       () => (ends.served += 1),
       () => (ends.givenUp += 1),
     );
-  await Promise.all(cluster.nodes.map(({ id }) => cluster.pause(id)));
   const closed = client.close();
   await until(() => client.metrics().retries > 0, 'calls are retried');
   await Promise.all(cluster.nodes.map(({ id }) => cluster.resume(id)));

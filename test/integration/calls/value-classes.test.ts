@@ -86,7 +86,10 @@ function partsOf(value: unknown): unknown {
 }
 
 test('each supported type keeps its class at any depth, on every read path', async (t) => {
-  const db = await clientOf(t, await sharedCluster(), { nearCache: { maxAgeMs: 600_000 }, timeoutMs: 30_000 });
+  const db = await clientOf(t, await sharedCluster({ nodes: 1 }), {
+    nearCache: { maxAgeMs: 600_000 },
+    timeoutMs: 30_000,
+  });
   const nesting = fc.array(fc.constantFrom(...Object.keys(CONTAINERS)), { maxLength: 6 });
   let count = 0;
   const property = fc.asyncProperty(nesting, fc.nat(100), async (containers, byte) => {
@@ -95,5 +98,5 @@ test('each supported type keeps its class at any depth, on every read path', asy
       assertSame(read, value, path);
   });
   const examples = Object.keys(CONTAINERS).map((name): [string[], number] => [[name], 1]);
-  await t.notThrowsAsync(fc.assert(property, { numRuns: 25, examples, endOnFailure: true }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: examples.length + 6, examples, endOnFailure: true }));
 });

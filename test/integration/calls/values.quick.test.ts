@@ -2,17 +2,17 @@ import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
 import type { Client } from '../../../src/index.js';
-import { waitUntil } from '../../../cluster/processes/wait.js';
+import { matchesTtl } from '../expiry-time.js';
 import { sharedCluster } from '../shared-cluster.js';
 
 const MIB = 1_048_576;
-const WAIT_MS = 60_000;
+const HOUR_MS = 3_600_000;
 
 let cluster: LocalCluster;
 let client: Client;
 test.before(async () => {
   cluster = await sharedCluster();
-  client = await cluster.connect();
+  client = await cluster.connect({ timeoutMs: 30_000 });
 });
 
 for (const [what, make] of [
@@ -29,13 +29,14 @@ for (const [what, make] of [
 }
 
 test.serial('update keeps the expiry time unless ttlMs is Infinity', async (t) => {
-  await client.put('visits', 1, { ttlMs: 3_000 });
-  await client.put('kept', 1, { ttlMs: 3_000 });
+  const startedMs = Date.now();
+  await client.put('visits', 1, { ttlMs: HOUR_MS });
+  await client.put('kept', 1, { ttlMs: HOUR_MS });
   const next = (n: number | undefined): number => (n ?? 0) + 1;
   t.is((await client.update('visits', next)).value, 2);
   t.is((await client.update('kept', next, { ttlMs: Infinity })).value, 2);
-  t.true(await waitUntil(async () => !(await client.get('visits')).found, WAIT_MS));
-  t.is((await client.get('kept')).value, 2);
+  t.true(matchesTtl((await client.get('visits')).expiresAtMs, HOUR_MS, startedMs));
+  t.like(await client.get('kept'), { value: 2, expiresAtMs: undefined });
 });
 
 test.serial('after a write at ONE, read receipts report a weaker guarantee until the next QUORUM write', async (t) => {
