@@ -1,8 +1,10 @@
 /** Clients reach different nodes through `fulcrum balance`, and all of them write to one key meanwhile. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../../../cluster/index.js';
 import { RunningCli } from '../cli/run-cli.js';
 import { testCondition } from './suite.js';
 
+const BETWEEN_WRITES_MS = 20;
 const LISTENING = /"event":"listening".*?"address":"([^"]+)"/;
 
 testCondition({
@@ -14,6 +16,7 @@ testCondition({
     await balancer.waitForOutput(LISTENING);
     return { nodes: [LISTENING.exec(balancer.out)![1]!], discover: false };
   },
-  load: (client) => client.put('load', 1, { timeoutMs: 30_000 }),
+  load: (client) => client.put('load', 1, { timeoutMs: 30_000 }).then(() => sleep(BETWEEN_WRITES_MS)),
   callers: 2,
+  checksClose: true,
 });

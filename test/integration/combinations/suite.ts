@@ -1,6 +1,7 @@
 /** Runs the SDK conformance suite, a mixed workload and the bulk commands under one adverse condition. */
 import test from 'ava';
 import { connect, type Client, type ConnectOptions } from '../../../src/index.js';
+import { closeCase } from '../connections/close-case.js';
 import { nativeCases, watchCases } from '../connections/native-cases.js';
 import type { Connect } from '../engines/cases.js';
 import { collectionCalls } from '../engines/collections.js';
@@ -21,9 +22,11 @@ interface Condition {
   readonly callers: number;
   /** False for a condition that exists only in the SDK. */
   readonly hasCommands?: boolean;
+  /** True for a condition that is also a way of connecting, so that closing the client differs too. */
+  readonly checksClose?: boolean;
 }
 
-export function testCondition({ setUp, load, callers, hasCommands = true }: Condition): void {
+export function testCondition({ setUp, load, callers, hasCommands = true, checksClose = false }: Condition): void {
   const cleanUps: (() => unknown)[] = [];
   let target: Target;
   test.before(async () => {
@@ -35,7 +38,7 @@ export function testCondition({ setUp, load, callers, hasCommands = true }: Cond
 
   const problems: string[] = [];
   const open: Connect = async (t, options) => {
-    const client = await connect({ ...target, ...options });
+    const client = await connect({ timeoutMs: 30_000, ...target, ...options });
     const end = new AbortController();
     const loops = Array.from({ length: callers }, async () => {
       try {
@@ -63,6 +66,7 @@ export function testCondition({ setUp, load, callers, hasCommands = true }: Cond
     ...watchCases,
     ...mixedCases,
     ...transactionCases,
+    ...(checksClose ? closeCase(() => target) : {}),
   };
   for (const [title, run] of Object.entries(cases)) test.serial(title, (t) => run(t, open));
   test.serial('no call of the background load failed', (t) => void t.deepEqual(problems, []));

@@ -112,7 +112,9 @@ withNginx('reloads under load fail no call and lose no watched change', async (t
   const watching = (async () => {
     for await (const { key } of watch) seen.add(key);
   })();
-  for (; seen.size === 0; await sleep(20)) await db.put('load/0', 0);
+  await watch.begun;
+  await db.put('load/0', 0, { timeoutMs: 30_000 });
+  await until(() => seen.size > 0, 'the watch delivers changes');
   let written = 0;
   const stop = new AbortController();
   const writers = Array.from({ length: 8 }, async () => {

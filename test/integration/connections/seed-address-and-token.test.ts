@@ -1,4 +1,7 @@
-/** Runs the SDK conformance suite as an unprivileged user whose token grants access to some key prefixes only. */
+/**
+ * Runs the SDK conformance suite as an unprivileged user whose token grants access to some key prefixes only. The client
+ * is given one address and must discover the other three nodes. No node holds every key.
+ */
 import { startCluster } from '../../../cluster/index.js';
 import { connect, type FulcrumError } from '../../../src/index.js';
 import { until } from '../../until.js';
@@ -16,9 +19,9 @@ async function requiresToken(address: string): Promise<boolean> {
 }
 
 testConnectionMode(async (onEnd) => {
-  const cluster = await startCluster();
+  const cluster = await startCluster({ nodes: 4 });
   onEnd(() => cluster.stop());
   const token = await (await cluster.admin()).addUser('app', { read: PREFIXES, write: PREFIXES });
   for (const address of cluster.addresses) await until(() => requiresToken(address));
-  return { nodes: cluster.addresses, token };
+  return { nodes: cluster.addresses.slice(0, 1), token };
 });
