@@ -12,7 +12,7 @@ test.serial('every client call is recorded, and the history passes the checkers'
   const client = recordHistory(await cluster.connect());
 
   const { version } = await client.put('k', 'a');
-  await client.compareAndSet('k', 'b', { expect: version, ttlMs: 30_000 });
+  await client.compareAndSet('k', 'b', { expect: version, ttlMs: 60_000 });
   await t.throwsAsync(client.compareAndSet('k', 'c', { expect: version }), { code: 'CONDITION_FAILED' });
   await client.get('k');
   await client.delete('k');
@@ -103,7 +103,7 @@ test.serial('session calls are recorded with their session name and written vers
 test.serial('an unanswered write is recorded as unknown, and a definite rejection as a failure', async (t) => {
   const cluster = await startCluster({ nodes: 1, replicas: 1 });
   t.teardown(() => cluster.stop());
-  const client = recordHistory(await cluster.connect({ timeoutMs: 60_000 }), { process: 'me' });
+  const client = recordHistory(await cluster.connect({ timeoutMs: 30_000 }), { process: 'me' });
   await client.put('k', 'a');
   await cluster.pause('n1');
   await t.throwsAsync(client.put('k', 'b', { timeoutMs: 1_500 }));
