@@ -42,3 +42,13 @@ test('without the assertions, the simulation finds such a bug by itself', async 
   const { directed, assertions } = await runPlanted(mutant, { seeds: 0, seconds: 0, scenario });
   t.deepEqual({ directed, assertions }, { directed: [scenario], assertions: [] });
 });
+
+test('a violation fails a random run, although nodes may crash in it', async (t) => {
+  const { seed, assertions } = await runPlanted(OWNER_WRITE_KEEPS_BALLOT, {
+    seeds: 20,
+    seconds: Infinity,
+    scenario: 'none',
+  });
+  t.not(seed, undefined);
+  t.deepEqual(assertions, ['one-state-per-ballot']);
+});
