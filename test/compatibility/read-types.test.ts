@@ -21,8 +21,8 @@ const [RELEASED, NARROWED, ROWS] = PROGRAMS;
 const project = await projectOf(
   PROGRAMS.map((name) => ({ location: name, language: 'ts', text: readFileSync(join(FOLDER, name), 'utf8') })),
 );
-test.after.always(() => project.remove());
 const errors = await typeErrors(project, OPTIONS);
+await project.remove();
 
 /** Returns the errors in this program, and those that belong to no program. */
 function errorsIn(name: string): string {
