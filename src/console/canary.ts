@@ -130,7 +130,7 @@ export class Canary {
       // Record the completion. If the clients have moved to a new key meanwhile, this event is ignored: the old key's
       // last linearizability check treated the operation as incomplete.
       events.push({ time: clock.monotonicMs(), ...common, ...end });
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS * (0.5 + random())).unref());
+      await clock.sleep(PAUSE_MS * (0.5 + random()));
     }
   }
 

@@ -1,7 +1,7 @@
 /** The console's logic, independent of HTTP: polls the cluster, publishes its state and runs operator actions. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { invalidArgument, permanentRefusal } from '../core/errors.js';
 import type { LiveSample } from '../core/live/live-sample.js';
+import type { Timer } from '../ports/clock.js';
 import type { ConsoleView, Control, LevelMetrics, LoadSettings, PerLevel, SecondView } from './api.js';
 import { Canary } from './canary.js';
 import { ClusterMonitor } from './cluster-monitor.js';
@@ -58,19 +58,20 @@ export class Console {
   readonly #events: EventFeed;
   readonly #stats = new LevelStats();
   readonly #traffic = new TrafficStats();
-  readonly #trafficTimer = setInterval(() => this.#closeTrafficSecond(), SECOND_MS).unref();
+  readonly #trafficTimer: Timer;
   readonly #load: LoadGenerator;
   readonly #canary: Canary;
   readonly #controls: Controls;
   readonly #monitor: ClusterMonitor;
   readonly #tour: Tour;
   readonly #listeners = new Set<ConsoleListener>();
-  readonly #timers: NodeJS.Timeout[] = [];
+  readonly #timers: Timer[] = [];
   /** Tail of the promise chain that serializes operator actions. */
   #lastControl: Promise<void> = Promise.resolve();
 
   constructor(private readonly deps: ConsoleDeps) {
     const { cluster, clock, random, judge, savedPolicy } = deps;
+    this.#trafficTimer = clock.every(SECOND_MS, () => this.#closeTrafficSecond());
     this.#events = new EventFeed(clock);
     this.#controls = new Controls({ cluster, eventFeed: this.#events, refresh: () => this.#pollAll() });
     this.#monitor = new ClusterMonitor(cluster, clock, this.#controls);
@@ -80,6 +81,7 @@ export class Console {
     if (deps.isStandalone === true) this.#setLoad({ ...this.#load.settings, running: false });
     this.#tour = new Tour({
       stage: this.#stage(callers),
+      clock,
       savedPolicy,
       changed: () => this.#publish(),
       inTurn: (work) => this.#enqueue(work),
@@ -181,12 +183,12 @@ export class Console {
 
   /** Stops background work and undoes the tour's changes. Emits a warning if that fails or times out. */
   async close(): Promise<void> {
-    clearInterval(this.#trafficTimer);
+    this.#trafficTimer.cancel();
     this.#listeners.clear();
     this.#stop();
-    const late = sleep(CLOSE_TIMEOUT_MS, `Undoing the tour's changes timed out after ${CLOSE_TIMEOUT_MS} ms.`, {
-      ref: false,
-    });
+    const late = this.deps.clock
+      .sleep(CLOSE_TIMEOUT_MS)
+      .then(() => `Undoing the tour's changes timed out after ${CLOSE_TIMEOUT_MS} ms.`);
     const detail = await Promise.race([this.#tour.end(), late]).catch(String);
     if (detail === undefined) return;
     const message = "The tour's changes were not undone. Run `fulcrum chaos heal` and check `fulcrum policy`.";
@@ -195,11 +197,11 @@ export class Console {
 
   #enqueue(work: () => Promise<void>, before = this.#lastControl): Promise<void> {
     const done = before.then(async () => {
-      const fastPoll = setInterval(() => void this.#poll(), FAST_POLL_INTERVAL_MS);
+      const fastPoll = this.deps.clock.every(FAST_POLL_INTERVAL_MS, () => void this.#poll());
       try {
         await work();
       } finally {
-        clearInterval(fastPoll);
+        fastPoll.cancel();
         await this.#pollAll();
       }
     });
@@ -221,7 +223,7 @@ export class Console {
 
   #start(): void {
     const every = (ms: number, work: () => void | Promise<void>): void => {
-      this.#timers.push(setInterval(() => void Promise.resolve(work()).catch(() => undefined), ms).unref());
+      this.#timers.push(this.deps.clock.every(ms, () => void Promise.resolve(work()).catch(() => undefined)));
     };
     every(POLL_INTERVAL_MS, () => this.#poll());
     every(DETAILS_POLL_INTERVAL_MS, () => this.#monitor.pollDetails());
@@ -237,7 +239,7 @@ export class Console {
   }
 
   #stop(): void {
-    for (const timer of this.#timers.splice(0)) clearInterval(timer);
+    for (const timer of this.#timers.splice(0)) timer.cancel();
     this.#load.stop();
     this.#canary.stop();
   }

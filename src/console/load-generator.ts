@@ -1,5 +1,6 @@
 /** Generates the demo load, with one client pinned to each node. */
 import { LEVELS, type Level } from '../core/level.js';
+import type { Timer } from '../ports/clock.js';
 import type { LoadSettings } from './api.js';
 import { failureOf } from './event-format.js';
 import { StaleReadTracker } from './stale-read-tracker.js';
@@ -35,7 +36,7 @@ export class LoadGenerator {
   readonly #tracker = new StaleReadTracker();
   /** Random run id, used to ignore the sequence numbers in values left by an earlier run. */
   readonly #run: string;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
   #owed = 0;
   #lastMs = 0;
   #made = 0;
@@ -50,12 +51,11 @@ export class LoadGenerator {
     if (this.#timer !== undefined) return;
     this.#lastMs = this.deps.clock.monotonicMs();
     this.#owed = 0;
-    this.#timer = setInterval(() => this.#tick(), TICK_MS);
-    this.#timer.unref();
+    this.#timer = this.deps.clock.every(TICK_MS, () => this.#tick());
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#timer = undefined;
   }
 

@@ -4,6 +4,7 @@ import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { PolicyAgreement } from '../core/policy-agreement.js';
 import type { Receipt } from '../core/receipt.js';
+import type { Timer } from '../ports/clock.js';
 import type { CanaryVerdict, ConflictView, NodeDisplayState, NodeUsage } from './api.js';
 
 export interface ConsoleNode {
@@ -158,8 +159,11 @@ export interface HistoryVerdict {
 /** Checks the complete history of one key for linearizability. */
 export type HistoryChecker = (events: readonly CanaryEvent[]) => HistoryVerdict;
 
+/** The console's source of time. Its timers do not keep the process alive. */
 export interface ConsoleClock {
   /** Returns Unix time in milliseconds. */
   wallMs(): number;
   monotonicMs(): number;
+  every(intervalMs: number, run: () => void): Timer;
+  sleep(ms: number): Promise<void>;
 }

@@ -1,19 +1,19 @@
 import test from 'ava';
-import { waitUntil } from '../../cluster/processes/wait.js';
 import { judge } from '../../src/bin/console/connect-console.js';
+import type { CanaryView } from '../../src/console/api.js';
 import { Canary } from '../../src/console/canary.js';
 import type { PinnedClient } from '../../src/console/ports.js';
 import type { Guarantee } from '../../src/core/receipt.js';
+import { FakeClock } from '../client/fake-clock.js';
+import { Prng } from '../sim/plan/prng.js';
 import { receiptOf } from './scripted-cluster.js';
-
-const WAIT_MS = 60_000;
-const clock = { wallMs: () => Date.now(), monotonicMs: () => performance.now() };
+import { consoleClockOf } from './virtual-clock.js';
 
 /**
- * Creates a linearizability monitor with fake clients that either share one value or each keep their own. Every
+ * Runs a linearizability monitor for five seconds, with fake clients that either share one value or each keep their own. Every
  * response reports `guarantee`.
  */
-function canaryOver(isShared: boolean, guarantee: Guarantee): Canary {
+async function verdictOver(isShared: boolean, guarantee: Guarantee): Promise<CanaryView> {
   const shared = { value: undefined as unknown };
   const caller = (node: string): PinnedClient => {
     const register = isShared ? shared : { value: undefined as unknown };
@@ -30,33 +30,31 @@ function canaryOver(isShared: boolean, guarantee: Guarantee): Canary {
       },
     };
   };
-  return new Canary({ callers: ['n1', 'n2'].map(caller), judge, clock, random: Math.random });
-}
-
-async function judgedBy(canary: Canary, holds: () => boolean): Promise<boolean> {
+  const [clock, random] = [new FakeClock(), new Prng(1, 'canary')];
+  const canary = new Canary({
+    callers: ['n1', 'n2'].map(caller),
+    judge,
+    clock: consoleClockOf(clock),
+    random: () => random.unit(),
+  });
   canary.start();
-  const isSo = await waitUntil(() => {
-    canary.judge();
-    return holds();
-  }, WAIT_MS);
-  canary.stop();
-  return isSo;
+  await clock.pass(5_000);
+  canary.judge();
+  return canary.view();
 }
 
 test('the linearizability monitor accepts clients that read and write one shared value', async (t) => {
-  const canary = canaryOver(true, 'linearizable');
-  t.true(await judgedBy(canary, () => canary.view().vouched >= 20));
-  t.like(canary.view(), { claims: 'valid', plain: 'valid', failed: 0 });
+  const view = await verdictOver(true, 'linearizable');
+  t.true(view.vouched >= 20);
+  t.like(view, { claims: 'valid', plain: 'valid', failed: 0 });
 });
 
 test('the linearizability monitor detects diverging replicas that claim linearizability', async (t) => {
-  const canary = canaryOver(false, 'linearizable');
-  t.true(await judgedBy(canary, () => canary.view().claims === 'invalid'));
-  t.truthy(canary.view().explanation);
+  const { claims, explanation } = await verdictOver(false, 'linearizable');
+  t.is(claims, 'invalid');
+  t.truthy(explanation);
 });
 
 test('diverging replicas that promise only eventual consistency are reported as non-linearizable, but not as breaking a promise', async (t) => {
-  const canary = canaryOver(false, 'eventual');
-  t.true(await judgedBy(canary, () => canary.view().plain === 'invalid'));
-  t.is(canary.view().claims, 'idle');
+  t.like(await verdictOver(false, 'eventual'), { plain: 'invalid', claims: 'idle' });
 });

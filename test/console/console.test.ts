@@ -1,16 +1,15 @@
 import test, { type ExecutionContext } from 'ava';
-import { waitUntil } from '../../cluster/processes/wait.js';
 import type { ConsoleView, LinkState } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
 import { parseControl } from '../../src/console/control-request.js';
+import { FakeClock } from '../client/fake-clock.js';
 import { NODES, depsFor, ScriptedCluster } from './scripted-cluster.js';
 
-const WAIT_MS = 20_000;
-
 function started(t: ExecutionContext, cluster = new ScriptedCluster()) {
-  const console = new Console(depsFor(cluster));
+  const clock = new FakeClock();
+  const console = new Console(depsFor(cluster, clock));
   t.teardown(() => console.close());
-  return { console, cluster };
+  return { console, cluster, clock };
 }
 
 function linkStates({ links }: ConsoleView): Record<string, LinkState> {
@@ -86,15 +85,13 @@ test('a failed fault injection is reported and not shown as active', async (t) =
 });
 
 test('while the console has a subscriber, it generates load and reports statistics for every consistency level', async (t) => {
-  const { console } = started(t);
+  const { console, clock } = started(t);
   const leave = console.listen({ view: () => undefined, second: () => undefined });
-  const isSeen = await waitUntil(() => {
-    const { levels } = console.view();
-    return [levels.ONE, levels.QUORUM, levels.ALL].every(({ answered, p50 }) => answered > 0 && p50 !== undefined);
-  }, WAIT_MS);
+  await clock.pass(1_000);
+  for (const { answered, p50 } of Object.values(console.view().levels)) t.true(answered > 0 && p50 !== undefined);
   leave();
-  t.true(isSeen);
-  t.true(console.history().length > 0);
+  await clock.pass(2_000);
+  t.is(console.history().length, 1);
 });
 
 test('the console shows the current consistency policy and updates it after a change', async (t) => {
@@ -119,32 +116,31 @@ test('a policy change made outside the console is marked on the charts', async (
 
 test('the demo load uses each key at one consistency level only', async (t) => {
   const cluster = new ScriptedCluster();
-  const { console } = started(t, cluster);
+  const { console, clock } = started(t, cluster);
   console.listen({ view: () => undefined, second: () => undefined });
-  t.true(await waitUntil(() => new Set(cluster.requests.map(({ level }) => level)).size === 3, WAIT_MS));
+  await clock.pass(1_000);
+  t.is(new Set(cluster.requests.map(({ level }) => level)).size, 3);
   const keys = new Set(cluster.requests.map(({ key }) => key));
   t.is(new Set(cluster.requests.map(({ key, level }) => `${key} ${level}`)).size, keys.size);
 });
 
 test('a standalone console sends no request and refuses the tour until the demo load is on', async (t) => {
   const cluster = new ScriptedCluster();
-  const console = new Console({ ...depsFor(cluster), isStandalone: true });
+  const clock = new FakeClock();
+  const console = new Console({ ...depsFor(cluster, clock), isStandalone: true });
   t.teardown(() => console.close());
   console.listen({ view: () => undefined, second: () => undefined });
-  const nextSecond = async (): Promise<void> => {
-    const { length } = console.history();
-    t.true(await waitUntil(() => console.history().length > length, WAIT_MS));
-  };
   await t.throwsAsync(console.control({ do: 'tour', step: 0, page: 'p' }), { message: /Turn on the demo load/ });
-  await nextSecond();
+  await clock.pass(1_000);
   t.deepEqual(cluster.requests, []);
   const { load } = console.view();
   await console.control({ do: 'load', settings: { ...load, running: true } });
+  await clock.pass(1_000);
   for (const prefix of ['console/load/', 'console/canary/'])
-    t.true(await waitUntil(() => cluster.requests.some(({ key }) => key.startsWith(prefix)), WAIT_MS));
+    t.true(cluster.requests.some(({ key }) => key.startsWith(prefix)));
   await console.control({ do: 'load', settings: load });
   const sent = cluster.requests.length;
-  await nextSecond();
+  await clock.pass(1_000);
   t.is(cluster.requests.length, sent);
 });
 

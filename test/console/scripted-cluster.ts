@@ -14,7 +14,10 @@ import { FulcrumError } from '../../src/core/errors.js';
 import { policyAgreement } from '../../src/core/policy-agreement.js';
 import type { Policy } from '../../src/core/policy.js';
 import type { Receipt } from '../../src/core/receipt.js';
+import type { Clock } from '../../src/ports/clock.js';
+import { FakeClock } from '../client/fake-clock.js';
 import { RECEIPT } from '../core/receipts.js';
+import { consoleClockOf } from './virtual-clock.js';
 
 export const NODES = ['n1', 'n2', 'n3'];
 
@@ -167,11 +170,11 @@ export function receiptOf(fields: Partial<Receipt> = {}): Receipt {
   return { ...RECEIPT, version: 'v', serverMs: 1, ...fields };
 }
 
-export function depsFor(cluster: ScriptedCluster): ConsoleDeps {
+export function depsFor(cluster: ScriptedCluster, clock: Clock = new FakeClock()): ConsoleDeps {
   return {
     cluster,
     judge: () => ({ verdict: 'valid', checked: 0 }),
-    clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() },
+    clock: consoleClockOf(clock),
     random: () => 0.5,
     savedPolicy: { write: async () => undefined, clear: async () => undefined },
   };

@@ -5,20 +5,20 @@ import { waitUntil } from '../../cluster/processes/wait.js';
 import { Console } from '../../src/console/console.js';
 import type { Policy } from '../../src/core/policy.js';
 import { HEARTBEAT_TIMEOUT_MS } from '../../src/console/tour/tour.js';
+import { FakeClock } from '../client/fake-clock.js';
 import { depsFor, ScriptedCluster } from './scripted-cluster.js';
 
-const WAIT_MS = 20_000;
+const WAIT_MS = 240_000;
 /** Indexes of the two tour steps that partition the cluster. */
 const [CUT_UNDER_PC, CUT_UNDER_PA] = [2, 3];
 
 function started(t: ExecutionContext) {
   const cluster = new ScriptedCluster();
   cluster.policyNow = 'PA/EL';
-  let skippedMs = 0;
+  const clock = new FakeClock();
   const noted: (Policy | undefined)[] = [];
   const console = new Console({
-    ...depsFor(cluster),
-    clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() + skippedMs },
+    ...depsFor(cluster, clock),
     savedPolicy: {
       write: async (policy) => void noted.push(policy),
       clear: async () => void noted.push(undefined),
@@ -27,8 +27,7 @@ function started(t: ExecutionContext) {
   t.teardown(() => console.close());
   const take = (step: number, page = 'mine') => console.control({ do: 'tour', step, page });
   const isBack = (): boolean => cluster.linkFaults.length === 0 && cluster.policyNow === 'PA/EL';
-  const letPass = (ms: number): void => void (skippedMs += ms);
-  return { console, cluster, take, isBack, letPass, noted };
+  return { console, cluster, take, isBack, clock, noted };
 }
 
 test('closing the tour halfway restores the cluster', async (t) => {
@@ -54,14 +53,14 @@ test('the guided tour ends only when the last browser tab leaves it', async (t) 
 });
 
 test('the tour ends when its heartbeats stop, even if the console has other listeners', async (t) => {
-  const { console, take, isBack, letPass } = started(t);
+  const { console, take, isBack, clock } = started(t);
   t.teardown(console.listen({ view: () => undefined, second: () => undefined }));
   await take(CUT_UNDER_PA);
-  letPass(HEARTBEAT_TIMEOUT_MS - 2_000);
+  await clock.pass(HEARTBEAT_TIMEOUT_MS - 2_000);
   await console.control({ do: 'tour-stay', page: 'mine' });
-  letPass(HEARTBEAT_TIMEOUT_MS - 2_000);
+  await clock.pass(HEARTBEAT_TIMEOUT_MS);
   t.false(isBack());
-  letPass(HEARTBEAT_TIMEOUT_MS);
+  await clock.pass(1_000);
   t.true(await waitUntil(isBack, WAIT_MS));
 });
 
@@ -91,7 +90,7 @@ test('a failed tour step undoes the changes to the cluster and reports the error
 });
 
 test('undoing the changes of the guided tour is retried after a failure', async (t) => {
-  const { console, cluster, take, isBack } = started(t);
+  const { console, cluster, take, isBack, clock } = started(t);
   await take(CUT_UNDER_PA);
   const real = cluster.heal.bind(cluster);
   let attempts = 0;
@@ -101,6 +100,7 @@ test('undoing the changes of the guided tour is retried after a failure', async 
     await real();
   };
   await t.throwsAsync(console.control({ do: 'tour-leave', page: 'mine' }), { message: 'not yet' });
+  await clock.pass(2_000);
   t.true(await waitUntil(isBack, WAIT_MS));
 });
 

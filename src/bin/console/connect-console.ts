@@ -1,4 +1,5 @@
 /** Connects a console to a fixed set of nodes. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { checkLinearizability } from '../../../chaos/checkers/linearizability.js';
 import { pairOperations } from '../../../chaos/checkers/operation.js';
 import { healAllFaults } from '../../../chaos/heal-cluster.js';
@@ -8,7 +9,7 @@ import { ClusterWatch } from '../../adapters/grpc/admin/cluster-watch.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import type { ServedConsole } from '../../console/console-server.js';
 import { Console } from '../../console/console.js';
-import type { ConsoleCluster, HistoryChecker } from '../../console/ports.js';
+import type { ConsoleClock, ConsoleCluster, HistoryChecker } from '../../console/ports.js';
 import type { Credentials } from '../../ports/tls.js';
 import { operatorOf } from './admin-operations.js';
 import type { ConsoleTarget } from './console-target.js';
@@ -21,6 +22,16 @@ import { savedPolicyOf } from './tour-policy-restore.js';
 
 /** Search budget of the live linearizability check (about 100 ms). If it runs out, the verdict is `undecided`. */
 const JUDGE_BUDGET = 4_000;
+
+const SYSTEM_CLOCK: ConsoleClock = {
+  wallMs: () => Date.now(),
+  monotonicMs: () => performance.now(),
+  every: (intervalMs, run) => {
+    const timer = setInterval(run, intervalMs).unref();
+    return { cancel: () => clearInterval(timer) };
+  },
+  sleep: (ms) => sleep(ms, undefined, { ref: false }),
+};
 
 interface ConnectedConsole extends ServedConsole {
   /** Closes the connections. Close the console first, because it uses them to undo an unfinished guided tour. */
@@ -52,7 +63,7 @@ export async function connectConsole(
       caller: (id) => callers.find(({ node }) => node === id)!,
     },
     judge,
-    clock: { wallMs: () => Date.now(), monotonicMs: () => performance.now() },
+    clock: SYSTEM_CLOCK,
     random: () => Math.random(),
     savedPolicy: local && savedPolicyOf(local.cluster),
     isStandalone,

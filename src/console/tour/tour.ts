@@ -2,9 +2,10 @@
  * Runs the guided tour and tracks the browser tabs that have it open. The tour's changes to the cluster are undone when
  * a step fails, or when the last tab leaves or stops sending heartbeats.
  */
+import type { Timer } from '../../ports/clock.js';
 import type { TourView } from '../api.js';
 import { failureOf } from '../event-format.js';
-import type { SavedPolicy } from '../ports.js';
+import type { ConsoleClock, SavedPolicy } from '../ports.js';
 import { TourUndo } from './undo.js';
 import type { TourState, TourCluster } from './step-types.js';
 import { TOUR_STEPS } from './steps.js';
@@ -16,6 +17,7 @@ const RESTORED_MESSAGE = 'The network was healed and the original policy restore
 
 interface TourDeps {
   readonly stage: TourCluster;
+  readonly clock: ConsoleClock;
   readonly savedPolicy: SavedPolicy | undefined;
   /** Called when a step begins. */
   readonly changed: () => void;
@@ -29,7 +31,7 @@ export class Tour {
   #changes: TourUndo | undefined;
   #state: TourState = {};
   #now: Omit<TourView, 'steps'> = { isBusy: false, facts: [] };
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
   #ending: Promise<void> | undefined;
 
   constructor(private readonly deps: TourDeps) {}
@@ -40,14 +42,14 @@ export class Tour {
 
   /** Records that the browser tab with id `page` still has the tour open. */
   heartbeat(page: string): void {
-    this.#pages.set(page, this.deps.stage.clock.monotonicMs());
+    this.#pages.set(page, this.deps.clock.monotonicMs());
   }
 
   /** Runs one step of the guided tour. A failure is displayed in the console instead of being thrown. */
   async perform(step: number): Promise<void> {
-    const { stage, savedPolicy, changed } = this.deps;
+    const { stage, clock, savedPolicy, changed } = this.deps;
     const changes = (this.#changes ??= new TourUndo(stage, savedPolicy));
-    this.#timer ??= setInterval(() => this.#expirePages(), CHECK_INTERVAL_MS).unref();
+    this.#timer ??= clock.every(CHECK_INTERVAL_MS, () => this.#expirePages());
     this.#now = { step, isBusy: true, facts: [] };
     changed();
     try {
@@ -82,14 +84,14 @@ export class Tour {
 
   async #undo(): Promise<void> {
     await this.#changes?.undo();
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#timer = this.#changes = undefined;
     this.#state = {};
     this.#now = { isBusy: false, facts: [] };
   }
 
   #expirePages(): void {
-    const silentSince = this.deps.stage.clock.monotonicMs() - HEARTBEAT_TIMEOUT_MS;
+    const silentSince = this.deps.clock.monotonicMs() - HEARTBEAT_TIMEOUT_MS;
     for (const [page, heardMs] of this.#pages) if (heardMs < silentSince) this.#pages.delete(page);
     if (this.#pages.size === 0) this.end().catch(() => undefined);
   }
