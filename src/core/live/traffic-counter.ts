@@ -1,5 +1,5 @@
 /** Counts one kind of client request during one sampling interval. */
-import { mayDiverge, type Guarantee } from '../receipt.js';
+import { mayDiverge, type Guarantee, type ReceiptShape } from '../receipt.js';
 import type { Reply } from '../request.js';
 import { LatencyCounts } from './latency-counts.js';
 import type { Traffic } from './live-sample.js';
@@ -17,7 +17,7 @@ export class TrafficCounter {
       return;
     }
     this.#latency.record(seconds * 1_000);
-    const receipt = reply.kind !== 'error' && 'receipt' in reply ? reply.receipt : undefined;
+    const receipt = receiptOf(reply);
     if (receipt === undefined) return;
     counts.guarantees[receipt.guarantee] += 1;
     if (receipt.degraded) counts.degraded += 1;
@@ -43,6 +43,12 @@ export class TrafficCounter {
     this.#latency.clear();
     this.#counts = noCounts();
   }
+}
+
+/** A failed condition has a receipt too. The only page that is counted here is a snapshot, whose first item has it. */
+function receiptOf(reply: Reply): ReceiptShape | undefined {
+  if (reply.kind === 'page') return reply.items[0]?.receipt;
+  return 'receipt' in reply ? reply.receipt : undefined;
 }
 
 interface Counts extends Record<'degraded' | 'mayDiverge' | 'afterLatencyWrites', number> {

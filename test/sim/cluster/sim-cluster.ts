@@ -65,6 +65,7 @@ export class SimCluster {
           forwardsWrites: plan.forwardsWrites ?? plan.seed % 3 === 0,
           firstWrites: plan.firstWrites ?? plan.seed % 2 === 0,
           createdKeysMax: plan.createdKeysMax ?? plan.scan?.createdKeysMax,
+          counterfactualShare: plan.counterfactualShare,
           graceMs: plan.graceMs,
           scheduler,
           network,

@@ -12,7 +12,7 @@ import { replicationCodec } from '../../../src/adapters/wire/replication-codec.j
 import type { PersistentMetadata } from '../../../src/node/replica/persistent-metadata.js';
 import { Node } from '../../../src/node/node.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
-import type { PolicyStep } from '../../../src/ports/admin.js';
+import type { LiveSource, PolicyStep } from '../../../src/ports/admin.js';
 import type { Log } from '../../../src/ports/log.js';
 import type { PeerTransport } from '../../../src/ports/peers.js';
 import type { LoggedStore } from '../../../src/ports/store.js';
@@ -38,6 +38,7 @@ export interface SimNodeOptions {
   readonly createdKeysMax: number | undefined;
   readonly forwardsWrites: boolean;
   readonly firstWrites: boolean;
+  readonly counterfactualShare?: number | undefined;
   /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
   readonly scheduler: Scheduler;
@@ -104,6 +105,11 @@ export class SimNode {
     return this.#process?.changes;
   }
 
+  /** The running node's statistics. */
+  get live(): LiveSource | undefined {
+    return this.#process?.node?.live;
+  }
+
   get host(): Host | undefined {
     return this.#process;
   }
@@ -158,6 +164,7 @@ export class SimNode {
       createdKeysMax: this.#options.createdKeysMax,
       firstWriteLoadMin: this.#options.firstWrites ? 0 : undefined,
       forwardsWrites: this.#options.forwardsWrites,
+      counterfactualShare: this.#options.counterfactualShare,
       tombstoneGraceMs: graceMs,
       metadataCodec,
       ownerWriteCodec: replicationCodec,

@@ -124,6 +124,8 @@ export interface Plan {
   readonly firstWrites?: boolean;
   /** Overrides `scan.createdKeysMax`, for runs without scanning clients. */
   readonly createdKeysMax?: number;
+  /** The fraction of requests that nodes sample for their statistics. Default: 0. */
+  readonly counterfactualShare?: number;
   /** The initial offset of each node's clock from true time. */
   readonly clockOffsetMs: Readonly<Record<string, number>>;
   readonly faults: readonly Fault[];

@@ -1,20 +1,21 @@
-/** Runs real SDK clients against three simulated nodes, in simulated time. */
+/** Runs real SDK clients against simulated nodes, three by default, in simulated time. */
 import { setImmediate as flushPromises } from 'node:timers/promises';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Client } from '../../../src/client/client.js';
 import type { Policy } from '../../../src/core/policy.js';
 import type { Request } from '../../../src/core/request.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
-import type { Timer } from '../../../src/ports/clock.js';
+import type { Clock, Timer } from '../../../src/ports/clock.js';
 import { opening } from '../../client/client-fixture.js';
 import { FakeClock } from '../../client/fake-clock.js';
 import { FakeCluster } from '../../client/fake-cluster.js';
 import type { Scheduler } from '../cluster/scheduler.js';
 import { EPOCH } from '../cluster/sim-clock.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
+import type { Plan } from '../plan/plan.js';
 import { Prng } from '../plan/prng.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
-import { NULL_OBSERVER } from '../checkers/observer.js';
+import { NULL_OBSERVER, type Observer } from '../checkers/observer.js';
 
 /** Returns how many milliseconds a message between a client and a node takes, or Infinity to lose it. */
 type Link = (request: Request, direction: 'request' | 'reply', node: string) => number;
@@ -58,11 +59,13 @@ export class SdkSimulation {
   constructor(
     seed = 1,
     private readonly policy: Policy = 'PC/EC',
+    overrides: Partial<Plan> = {},
+    observer: Observer = NULL_OBSERVER,
   ) {
     const plan = planOfScenario(policy, ['n1', 'n2', 'n3'], 3);
     this.cluster = new SimCluster(
-      { ...plan, seed, forwardsWrites: true, disk: { ...plan.disk, segmentBytes: 1 << 20 } },
-      NULL_OBSERVER,
+      { ...plan, seed, forwardsWrites: true, disk: { ...plan.disk, segmentBytes: 1 << 20 }, ...overrides },
+      observer,
     );
     this.random = new Prng(seed, 'updates');
     this.#clock = new ClientClock(this.cluster.scheduler);
@@ -70,13 +73,18 @@ export class SdkSimulation {
     this.cluster.run(3_000, () => this.cluster.allReachEachOther());
   }
 
+  /** The clients' clock. */
+  get clock(): Clock {
+    return this.#clock;
+  }
+
   connect(link: Link = () => 1, options: ClientOptions = {}, wireVersion = WIRE_VERSION_MAX): Promise<Client> {
     return this.#connect(link, options, wireVersion);
   }
 
   /** Connects a client whose requests all arrive at one node, as behind a load balancer. */
-  connectThrough(node: string, options: ClientOptions = {}): Promise<Client> {
-    return this.#connect(() => 1, options, WIRE_VERSION_MAX, node);
+  connectThrough(node: string, options: ClientOptions = {}, link: Link = () => 1): Promise<Client> {
+    return this.#connect(link, options, WIRE_VERSION_MAX, node);
   }
 
   #connect(link: Link, options: ClientOptions, wireVersion: number, through?: string): Promise<Client> {
