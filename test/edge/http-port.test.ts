@@ -12,6 +12,8 @@ const { ca, cert, key } = (await Authority.make('test')).issue('n1', [host]);
 const tls = { ca: Buffer.from(ca), cert: Buffer.from(cert), key: Buffer.from(key) };
 /** The first byte of a TLS handshake. */
 const HANDSHAKE = '\x16';
+/** Node measures these in real time. The limit also applies to the handshakes and requests that must succeed. */
+const TIMEOUTS: ServerOptions = { requestTimeout: 10_000, connectionsCheckingInterval: 250 };
 
 /** Opens a port whose responses never end. */
 async function open(t: ExecutionContext, options: ServerOptions): Promise<HttpPort> {
@@ -42,15 +44,16 @@ test('closing cuts off streams, silent connections and unfinished handshakes aft
   t.deepEqual(await Promise.all(stalled), ['', '']);
 });
 
-test('an idle connection outlasts a load balancer’s timeout, but does not delay shutdown', async (t) => {
-  for (const [certificates, dial] of [
-    [undefined, connect],
-    [tls, connect],
-    [tls, connectSecurely],
-  ] as [typeof tls | undefined, (options: { port: number; host: string; ca: string }) => Socket][]) {
-    const options = { requestTimeout: 2_000, connectionsCheckingInterval: 50 };
+type Dial = (options: { port: number; host: string; ca: string }) => Socket;
+
+for (const [name, certificates, dial] of [
+  ['HTTP', undefined, connect],
+  ['HTTP on a port with TLS', tls, connect],
+  ['HTTPS', tls, connectSecurely],
+] as [string, typeof tls | undefined, Dial][]) {
+  test(`an idle connection outlasts a load balancer’s timeout, but does not delay shutdown: ${name}`, async (t) => {
     let accepted: Socket | undefined;
-    const server = await openHttpPort({ host, port: 0, tls: certificates }, options, (request, response) => {
+    const server = await openHttpPort({ host, port: 0, tls: certificates }, TIMEOUTS, (request, response) => {
       accepted = request.socket;
       response.end();
     });
@@ -64,11 +67,11 @@ test('an idle connection outlasts a load balancer’s timeout, but does not dela
     t.true(accepted!.timeout! > 600_000);
     await server.close(3_600_000);
     t.regex(await received, /keep-alive: timeout=620/i);
-  }
-});
+  });
+}
 
 test('unfinished requests and handshakes time out', async (t) => {
-  const { port } = await open(t, { requestTimeout: 2_000, connectionsCheckingInterval: 50 });
+  const { port } = await open(t, TIMEOUTS);
   const handshake = untilClosed(connect(port, host), HANDSHAKE);
   const requests = ['GET / HTTP/1.1\r\n', 'PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n1'].flatMap((text) =>
     [connect(port, host), connectSecurely({ port, host, ca })].map((socket) => untilClosed(socket, text)),

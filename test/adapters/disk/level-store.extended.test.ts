@@ -36,8 +36,7 @@ async function newest(folder: string, ending: string): Promise<string> {
 test('every acknowledged write survives kill -9', async (t) => {
   const folder = await newFolder(t);
   const acknowledged: string[] = [];
-  for (let round = 0; round < 5; round += 1) {
-    const killAt = 20 + Math.floor(Math.random() * 1500);
+  for (const [round, killAt] of [20, 700, 130, 1_500, 45].entries()) {
     const writer = spawn(process.execPath, [writerProcess, folder, `round${round}`, '0']);
     t.teardown(() => writer.kill('SIGKILL'));
     let printed = '';

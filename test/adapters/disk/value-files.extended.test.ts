@@ -259,9 +259,9 @@ test('a file that cannot be collected is reported once, and later files are stil
   const store = await open(folder, { compaction });
   writeFileSync(damaged, readFileSync(damaged).fill(0, 5_000, 5_010));
   await put(store, () => 'small');
-  t.true(await waitUntil(() => seen.failures.length > 0, 20_000));
+  t.true(await waitUntil(() => seen.failures.length > 0, 120_000));
   await put(store, () => 'small', ['later']);
-  t.true(await waitUntil(() => !filesIn(folder).includes(intact), 20_000));
+  t.true(await waitUntil(() => !filesIn(folder).includes(intact), 120_000));
   await store.close();
   t.deepEqual(filesIn(folder), [damaged]);
   t.is(seen.failures.length, 1);

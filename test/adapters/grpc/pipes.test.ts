@@ -7,6 +7,8 @@ import {
   encodeReplies,
   encodeRequests,
 } from '../../../src/adapters/wire/pipe-frames.js';
+import { systemClock } from '../../../src/adapters/system/system-clock.js';
+import type { Clock } from '../../../src/ports/clock.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../../src/core/defaults.js';
 import { FulcrumError } from '../../../src/core/errors.js';
@@ -284,7 +286,14 @@ test('backpressure also applies to echo requests', async (t) => {
 });
 
 test('a request that times out under backpressure is not executed', async (t) => {
-  const wire = await startWire();
+  let nowMs = 0;
+  const clock: Clock = {
+    physicalMicros: () => systemClock.physicalMicros(),
+    monotonicMs: () => nowMs,
+    setTimer: (delayMs, run) => systemClock.setTimer(delayMs, run),
+    defer: (run) => systemClock.defer(run),
+  };
+  const wire = await startWire({ clock });
   wire.kv.stored.set('big', {
     value: new Uint8Array(1_000_000),
     encoding: 'bytes',
@@ -296,8 +305,7 @@ test('a request that times out under backpressure is not executed', async (t) =>
   const batch = Array.from({ length: 100 }, (_, id) => ({ id, request: { ...get('big'), timeoutMs: 500 } }));
   unread.send(encodeRequests(batch));
   await until(() => wire.kv.asked.length > 0, 'the server began');
-  const began = performance.now();
-  await until(() => performance.now() - began > 510, 'their time is up');
+  nowMs += 501;
   const kinds: string[] = [];
   unread.read((message) => {
     const frame = decodeNodeFrame(message);

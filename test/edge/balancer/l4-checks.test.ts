@@ -75,11 +75,13 @@ test('a node is marked down if its health checks time out', async (t) => {
   const readiness = await startReadiness(t);
   const node = await startNode(t, 'n1', echoUpperCase, readiness.http);
   const { balancer, events } = await startBalancer(t, [node], { checkPeriodMs: OFTEN_MS, timeoutMs: 500 });
-  t.is(balancer.stats().nodes[0]!.state, 'up');
+  const becomes = (state: string) => waitUntil(() => balancer.stats().nodes[0]!.state === state, DEADLINE_MS);
+  // On a slow machine, a check that is answered can time out too.
+  t.true(await becomes('up'));
   readiness.status = 0;
-  t.true(await waitUntil(() => events.length > 0, DEADLINE_MS));
-  t.like(events[0], { event: 'nodeDown', node: 'n1', cut: 0 });
-  t.regex((events[0] as { reason: string }).reason, /timed out after 500 ms/);
+  t.true(await becomes('down'));
+  t.like(events.at(-1), { event: 'nodeDown', node: 'n1', cut: 0 });
+  t.regex((events.at(-1) as { reason: string }).reason, /timed out after 500 ms/);
 });
 
 test('a node without a status server is marked down when its port closes', async (t) => {

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import type { ExecutionContext } from 'ava';
 import type { L4Backend } from '../../../src/edge/balancer/l4-node.js';
 import { L4Balancer, type L4Event, type L4Options } from '../../../src/edge/balancer/l4-balancer.js';
+import { Prng } from '../../sim/plan/prng.js';
 
 export const HOST = '127.0.0.1';
 /** Longer than any test. As a check interval, it disables periodic health checks. */
@@ -50,15 +51,15 @@ export async function startBalancer(
   options: Partial<L4Options> = {},
 ): Promise<{ balancer: L4Balancer; events: L4Event[] }> {
   const events: L4Event[] = [];
+  const random = new Prng(1, 'balancer');
   const balancer = await L4Balancer.start({
     host: HOST,
     port: 0,
     backends: nodes.map(({ backend }) => backend),
     checkPeriodMs: NEVER_MS,
-    // Generous timeout, to allow for slow machines.
-    timeoutMs: 20_000,
+    timeoutMs: NEVER_MS,
     onEvent: (event) => events.push(event),
-    random: Math.random,
+    random: () => random.unit(),
     ...options,
   });
   t.teardown(() => balancer.stop(1));
