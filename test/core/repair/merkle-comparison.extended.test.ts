@@ -105,7 +105,16 @@ test('equal replicas cost one exchange of one digest', (t) => {
 });
 
 test('one differing key in a million is found by exchanging 65 digests and one leaf, in under two kilobytes', (t) => {
-  const [ours, theirs] = pairOf(1_000_000);
+  const [ours, theirs] = [new Side('n1'), new Side('n2')];
+  const [arc, differing] = [arcOf(REPLICAS), leafAt(leafHashOf('user:123456'))];
+  for (let i = 0; i < 1_000_000; i += 1) {
+    const [key, accepted] = [`user:${i}`, ballotAt(1_000_000 + i)];
+    // Only one leaf may be listed, so the other keys need no record.
+    const isListed = leafAt(leafHashOf(key)) === differing;
+    for (const side of [ours, theirs])
+      if (isListed) side.write(key, accepted);
+      else side.forest.wrote(key, arc, NO_BALLOT, accepted);
+  }
   theirs.write('user:123456', ballotAt(9_000_000));
   const { bytes, push, pull, keysListed, exchanges, digestsCompared, lists } = compare(ours, theirs, 'n2');
   t.deepEqual([push, pull], [[], ['user:123456']]);

@@ -67,7 +67,8 @@ class Machine {
 }
 
 test('acknowledged writes survive a crash at any step of an append, checkpoint or segment reuse', (t) => {
-  for (let seed = 1; seed <= 4; seed += 1) {
+  // The seed's parity selects the segment size.
+  for (const seed of [1, 2]) {
     for (let steps = 1; steps <= 80; steps += 1) {
       const machine = new Machine(seed);
       for (const life of [steps, 40, steps, 200]) machine.live(life);

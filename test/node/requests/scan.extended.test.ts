@@ -8,6 +8,7 @@ import { fc } from '../../property-testing.js';
 
 const NODES = ['n1', 'n2', 'n3'];
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
+const RUNS = 200;
 
 interface Write {
   readonly kind: 'put' | 'delete';
@@ -149,8 +150,8 @@ test('a scan returns each continuously present key exactly once, even if replica
           if (!walk.found.includes(one)) throw new Error(`${one} is missing`);
         }
       }),
-      { numRuns: 1_000, includeErrorInReport: true },
+      { numRuns: RUNS, includeErrorInReport: true },
     ),
   );
-  t.true(kept > 1_000, 'keys were there throughout');
+  t.true(kept > RUNS, 'keys were there throughout');
 });

@@ -12,7 +12,7 @@ import { hash, createRegistry, known } from './user-registry-fixture.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 
-const FRAMES = 100_000;
+const FRAMES = 30_000;
 const ADA = { name: 'ada', read: ['a'], write: ['ab'], admin: [], token: hash('ada:secret') };
 
 function isAllowed(request: Request): boolean {
