@@ -21,6 +21,7 @@ import { conflictsOn } from './checkers/lineage.js';
 import type { RangeCounts } from './checkers/range-checker.js';
 import { Recorder } from './checkers/recorder.js';
 import { settlePolicy } from './checkers/settle-policy.js';
+import { delayOptimization } from './cluster/jit-tuning.js';
 import { SimClient } from './cluster/sim-client.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { valuesOn } from './cluster/sim-disk.js';
@@ -60,6 +61,7 @@ const HINTED_HANDOFF_MS = 3 * TOTAL_TIMEOUT_MS + HINT_SWEEP_PERIOD_MS;
 const FINAL_TIMEOUT_MS = 1_500;
 
 export function runPlan(plan: Plan, options: { readonly trace?: boolean } = {}): RunResult {
+  delayOptimization();
   const run = new PlanRun(plan, options.trace === true);
   let violation: Violation | undefined;
   try {

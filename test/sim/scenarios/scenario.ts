@@ -48,6 +48,7 @@ import type { Reply, Request } from '../../../src/core/request.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
 import { SCENARIO_SCAN, ScenarioKeys, writeOtherKeys, writeTombstones } from './scenario-keys.js';
 import { keyOfScenario, planOfScenario } from './scenario-plan.js';
+import { delayOptimization } from '../cluster/jit-tuning.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import { SimSession } from '../cluster/sim-session.js';
 import type { SimNode } from '../cluster/sim-node.js';
@@ -85,6 +86,7 @@ interface Asked {
  * Runs a script and returns it with the actual outcome after each `=>`. An invariant violation becomes the last line.
  */
 export function runScenario(text: string): string {
+  delayOptimization();
   const lines = text.split('\n').filter((line) => line.trim() !== '');
   const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines), featuresOf(lines));
   const happened: string[] = [];
