@@ -25,11 +25,13 @@ export interface Caught {
 export interface SearchLimits {
   readonly seeds: number;
   readonly seconds: number;
-  /** Runs only this scenario. Default: all scenarios. */
-  readonly scenario?: string;
+  /** Runs only this scenario, or none if null. Default: all scenarios. */
+  readonly scenario?: string | null;
+  /** Default: 1. */
+  readonly firstSeed?: number;
 }
 
-export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: SearchLimits): Caught {
+export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only, firstSeed = 1 }: SearchLimits): Caught {
   const isAsked = (scenario: string): boolean => only === undefined || only === scenario;
   const failures = new Map<string, string | undefined>();
   for (const { name, text } of SCENARIOS) if (isAsked(name)) failures.set(name, failureOf(text));
@@ -42,11 +44,12 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: S
   const seconds = (): number => (performance.now() - started) / 1_000;
   let seeds = 0;
   for (; seeds < seedsMax && seconds() < secondsMax;) {
+    const seed = firstSeed + seeds;
     seeds += 1;
-    const { violation } = runPlan(drawPlan(seeds));
+    const { violation } = runPlan(drawPlan(seed));
     if (violation !== undefined) {
       const assertions = assertionsIn([...failures.values(), violation.message]);
-      return { directed, seed: seeds, seeds, seconds: seconds(), invariant: violation.invariant, assertions };
+      return { directed, seed, seeds, seconds: seconds(), invariant: violation.invariant, assertions };
     }
   }
   const assertions = assertionsIn([...failures.values()]);

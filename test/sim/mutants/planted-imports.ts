@@ -17,6 +17,8 @@ interface Loaded {
 
 const PLANTABLE = [...MUTANTS, ...MUTANTS.map(withoutAssertions), ...ASSERTION_MUTANTS];
 
+const SOURCE_MAP_COMMENT = /^\/\/# sourceMappingURL=.*$/m;
+
 const IMPORTERS = importersFrom(new URL('./detect-mutant.js', import.meta.url));
 
 /** The URLs of the modules that each bug needs its own copy of. */
@@ -55,7 +57,7 @@ export async function load<Context>(
   const mutant = PLANTABLE.find((one) => one.name === decodeURIComponent(name));
   if (mutant === undefined && name !== '') throw new Error(`no planted bug is called ${name}`);
   const patches = mutant === undefined ? [] : patchesOf(mutant).filter(({ file }) => path.endsWith(`/src/${file}.js`));
-  if (patches.length === 0) return loaded;
-  const code = Buffer.from(loaded.source).toString('utf8');
+  // Node would read and parse the source map again for every copy.
+  const code = Buffer.from(loaded.source).toString('utf8').replace(SOURCE_MAP_COMMENT, '');
   return { ...loaded, source: patches.reduce((planted, patch) => plant(patch, planted), code) };
 }
