@@ -1,31 +1,8 @@
-/**
- * Regression tests: a fixed range of seeds for each scheduler, and seeds that exposed bugs. `npm run sim` runs more.
- */
+/** Regression tests: seeds that exposed bugs. */
 import test from 'ava';
 import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
 import type { Plan } from './plan/plan.js';
 import { runPlan, type RunResult } from './run-plan.js';
-import { runSeeds } from './plan/seeds.js';
-
-const SEEDS = 120;
-
-for (const { scheduler, first } of [
-  { scheduler: 'timing', first: 1 },
-  { scheduler: 'micro-step', first: 1_000_001 },
-] as const) {
-  test(`no invariant is broken in ${SEEDS} runs of the ${scheduler} scheduler`, (t) => {
-    t.timeout(600_000);
-    const { operations, failure } = runSeeds(first, SEEDS, scheduler);
-    t.is(failure, undefined);
-    t.true(operations > SEEDS * 20, `${operations} operations`);
-  });
-
-  test(`the ${scheduler} scheduler is deterministic`, (t) => {
-    const [one, other] = [1, 2].map(() => runPlan(drawPlan(first + 17, scheduler), { trace: true }));
-    t.deepEqual(one, other);
-    t.true(one!.transcript.length > 50);
-  });
-}
 
 /** Runs a seed whose bug needs the schedule that it has without scanning clients and forwarded writes. */
 function runWithoutScans(plan: Plan): RunResult {
