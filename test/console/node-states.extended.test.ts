@@ -1,27 +1,32 @@
 /** Tests how the console displays recovering and joining nodes of a real cluster. */
-import test, { type ExecutionContext } from 'ava';
+import test from 'ava';
 import { loseDisk } from '../../chaos/index.js';
 import type { ConsoleView, NodeView } from '../../src/console/api.js';
+import { untilAnswered } from '../integration/calls/client-helpers.js';
 import { until } from '../until.js';
-import { startChaosConsole } from './chaos-console.js';
+import { startChaosConsole, type ChaosConsole } from './chaos-console.js';
 
-async function start(t: ExecutionContext) {
-  t.timeout(300_000);
-  const running = await startChaosConsole();
-  t.teardown(() => running.stop());
-  const shown = async (node: string): Promise<NodeView | undefined> => {
-    const { nodes } = (await (await fetch(new URL('/api/state', running.url))).json()) as ConsoleView;
-    return nodes.find(({ id }) => id === node);
-  };
-  const shows = (node: string, state: string) => until(async () => (await shown(node))?.state === state);
-  return { cluster: running.cluster, shown, shows };
+let running: ChaosConsole;
+
+test.before(async () => {
+  running = await startChaosConsole();
+});
+
+test.after.always(() => running.stop());
+
+async function shown(node: string): Promise<NodeView | undefined> {
+  const { nodes } = (await (await fetch(new URL('/api/state', running.url))).json()) as ConsoleView;
+  return nodes.find(({ id }) => id === node);
 }
+
+const shows = (node: string, state: string) => until(async () => (await shown(node))?.state === state);
 
 test.serial(
   'a node that lost its disk is shown in the "learning" state, with the reason, until it has recovered',
   async (t) => {
-    const { cluster, shown, shows } = await start(t);
-    await (await cluster.connect()).put('key', 'value', { level: 'ALL' });
+    const { cluster } = running;
+    const db = await cluster.connect();
+    await untilAnswered(() => db.put('key', 'value', { level: 'ALL' }));
     // Kill n2 so that n3 cannot finish recovering.
     const lost = loseDisk(cluster, 'n3');
     await Promise.all([cluster.kill('n2'), lost.inject()]);
@@ -35,7 +40,7 @@ test.serial(
 );
 
 test.serial('a new node is shown as joining until it has its keys', async (t) => {
-  const { cluster, shown, shows } = await start(t);
+  const { cluster } = running;
   // Kill n2 so that the rebalance cannot proceed.
   await cluster.kill('n2');
   const adding = cluster.add();

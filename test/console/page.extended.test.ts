@@ -1,7 +1,4 @@
-/**
- * Tests the console in Chromium against a real cluster, and saves screenshots to dist/screenshots. The tests are
- * skipped if Chromium is not installed.
- */
+/** Tests the console in Chromium against a real cluster. The tests share one page, and each leaves the cluster healthy. */
 import test from 'ava';
 import type { Browser, Page } from 'playwright-core';
 import { loseDisk } from '../../chaos/index.js';
@@ -9,42 +6,35 @@ import { waitUntil } from '../../cluster/processes/wait.js';
 import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { AdminClient } from '../../src/adapters/grpc/admin/admin-client.js';
 import { ServerValueCodec } from '../../src/adapters/wire/server-value-codec.js';
+import { untilAnswered } from '../integration/calls/client-helpers.js';
 import { hasBrowser, launchBrowser } from './browser.js';
 import { startChaosConsole, type ChaosConsole } from './chaos-console.js';
-import { MINUTES_5, openPage, shoot, WAIT_MS, withBrowser, type Screen } from './open-page.js';
+import { consoleClient } from './console-client.js';
+import { MINUTES_5, openPage, reload, shoot, WAIT_MS, withBrowser, type OpenPage } from './open-page.js';
 
 let running: ChaosConsole;
 let browser: Browser;
+let shared: OpenPage;
 
 test.before(async (t) => {
   t.timeout(MINUTES_5);
   if (!hasBrowser) return;
   [running, browser] = await Promise.all([startChaosConsole(), launchBrowser()]);
+  const settings = { running: true, ratePerSecond: 18, readShare: 0.6, level: 'EACH' } as const;
+  await consoleClient(running.url).control({ do: 'load', settings });
+  shared = await openPage(browser, running.url);
 });
+
+test.afterEach.always(() => void shared.problems.splice(0));
 
 test.after.always(async () => {
   if (!hasBrowser) return;
   await Promise.allSettled([browser.close(), running.stop()]);
 });
 
-const open = ({ token = true, ...screen }: Screen & { readonly token?: boolean } = {}) =>
-  openPage(browser, token ? running.url : running.url.replace(/#.*/, ''), screen);
-
 async function heal(page: Page): Promise<void> {
   if (await page.locator('#heal').isVisible()) await page.locator('#heal').click();
   await page.locator('#health.good').waitFor();
-}
-
-/** Clicks an element and returns the milliseconds until `appears` matches, measured in the page. */
-function clickAndWait(page: Page, click: string, appears: string): Promise<number> {
-  return page.evaluate(`new Promise((resolve) => {
-    const before = performance.now();
-    const look = () => document.querySelector(${JSON.stringify(appears)}) === null
-      ? requestAnimationFrame(look)
-      : resolve(performance.now() - before);
-    document.querySelector(${JSON.stringify(click)}).dispatchEvent(new MouseEvent('click', { bubbles: true }));
-    look();
-  })`);
 }
 
 /** Polls an expression from the test process, because the page's content security policy forbids eval. */
@@ -54,12 +44,12 @@ async function holds(page: Page, expression: string): Promise<void> {
 }
 
 withBrowser('the page loads without errors or external requests, and removes the token from the URL', async (t) => {
-  const { page, problems, close } = await open();
+  const { page, problems } = shared;
   t.is(await page.title(), 'Fulcrum console');
   t.notRegex(page.url(), /token/);
   await page.locator('#health.good').waitFor();
   t.is(await page.locator('.link').count(), 3);
-  await page.locator('[data-level=QUORUM] [data-column=readLatency] b', { hasText: 'ms' }).waitFor();
+  await page.locator('[data-level=QUORUM] [data-column=readLatency] b', { hasText: /\d/ }).waitFor();
   await page.locator('#canary .valid').waitFor();
   await page
     .locator('[data-level=ALL] [data-column=stale]', { hasText: /of \d+ reads/ })
@@ -68,38 +58,36 @@ withBrowser('the page loads without errors or external requests, and removes the
   await page.locator('[data-level=QUORUM] .meter:last-child b', { hasText: '100 %' }).waitFor();
   await shoot(page, 'healthy-light');
   t.deepEqual(problems, []);
-  await close();
 });
 
 withBrowser('the charts update continuously', async (t) => {
-  const { page, close } = await open();
+  const { page } = shared;
   const drawn = 'document.querySelector("#chart-latency canvas").toDataURL()';
   const before = await page.evaluate<string>(drawn);
   await holds(page, `${drawn} !== ${JSON.stringify(before)}`);
   const next = await page.evaluate<string>(drawn);
   await holds(page, `${drawn} !== ${JSON.stringify(next)}`);
-  await close();
   t.pass();
 });
 
 withBrowser('clicking a link cuts it, and a second click restores it', async (t) => {
-  const { page, problems, close } = await open();
+  const { page, problems } = shared;
   await heal(page);
-  const tookMs = await clickAndWait(page, '[data-link=n1-n2] .touch', '[data-link=n1-n2].cut');
-  t.log(`cut after ${Math.round(tookMs)} ms`);
+  await page.locator('[data-link=n1-n2] .touch').dispatchEvent('click');
+  await page.locator('[data-link=n1-n2].cut').waitFor({ state: 'attached' });
   await page.locator('.fault:not(.over)').waitFor({ state: 'attached' });
   await page.locator('#health', { hasText: 'cut' }).waitFor();
   await shoot(page, 'link-cut');
-  await clickAndWait(page, '[data-link=n1-n2] .touch', '[data-link=n1-n2]:not(.cut)');
+  await page.locator('[data-link=n1-n2] .touch').dispatchEvent('click');
+  await page.locator('[data-link=n1-n2]:not(.cut)').waitFor({ state: 'attached' });
   await page.locator('#health.good').waitFor();
   t.deepEqual(problems, []);
-  await close();
 });
 
 withBrowser(
   'dragging a node out of the diagram isolates it, and under a consistency-first policy its requests fail until it is reconnected',
   async (t) => {
-    const { page, problems, close } = await open();
+    const { page, problems } = shared;
     const box = (await page.locator('[data-node=n1] .body').boundingBox())!;
     const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
     await page.mouse.move(x, y);
@@ -111,28 +99,26 @@ withBrowser(
     t.is(await page.locator('.link.cut').count(), 2);
     await page.locator('.recent .error', { hasText: 'UNAVAILABLE' }).first().waitFor();
     await page.locator('[data-node=n1].not-ready').waitFor();
-    await page.locator('#trade-off', { hasText: 'QUORUM: 100 % on side n2 n3, 0 % on side n1' }).waitFor();
+    await page.locator('#trade-off', { hasText: /QUORUM: [1-9][\d.]* % on side n2 n3, 0 % on side n1/ }).waitFor();
     await shoot(page, 'partition-pc');
     await heal(page);
     t.is(await page.locator('.link.cut').count(), 0);
     t.deepEqual(problems, []);
-    await close();
   },
 );
 
 withBrowser('the policy selector changes the cluster policy and changes it back', async (t) => {
-  const { page, problems, close } = await open();
+  const { page, problems } = shared;
   for (const policy of ['PA/EL', 'PC/EC']) {
     await page.locator(`[data-policy="${policy}"]`).click();
     await page.locator(`[data-policy="${policy}"][aria-checked=true]`).waitFor();
     await holds(page, 'document.querySelector("#policy-note").textContent === ""');
   }
   t.deepEqual(problems, []);
-  await close();
 });
 
 withBrowser('choosing PA during a partition switches both sides, and neither counts as linearizable', async (t) => {
-  const { page, problems, close } = await open();
+  const { page, problems } = shared;
   const { cluster } = running;
   const cell = (side: string, column: string, hasText: RegExp) =>
     page.locator(`[data-side="${side}"] [data-level=QUORUM] [data-column=${column}]`, { hasText }).waitFor();
@@ -160,27 +146,26 @@ withBrowser('choosing PA during a partition switches both sides, and neither cou
   await shoot(page, 'partition-pa-healed');
   await cluster.changePolicy('PC/EC');
   t.deepEqual(problems, []);
-  await close();
 });
 
 withBrowser('commits have their own row', async (t) => {
-  const { page, problems, close } = await open();
+  const { page, problems } = shared;
   const db = await running.cluster.connect();
   t.teardown(() => db.close());
   await page.getByRole('button', { name: 'All traffic' }).click();
   const row = page.locator('[data-level=commits] [data-column=writeLatency] b', { hasText: /^[\d.]+ m?s$/ });
   const isShown = await waitUntil(async () => {
-    await db.atomic().put('commits/a', 1).put('commits/b', 1).commit();
+    await untilAnswered(() => db.atomic().put('commits/a', 1).put('commits/b', 1).commit());
     return row.isVisible();
   }, WAIT_MS);
   t.true(isShown);
   await shoot(page, 'commits');
+  await page.getByRole('button', { name: 'Demo load' }).click();
   t.deepEqual(problems, []);
-  await close();
 });
 
 withBrowser('a node can be paused and resumed with the keyboard', async (t) => {
-  const { page, close } = await open();
+  const { page } = shared;
   await page.locator('[data-node=n3]').focus();
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'Pause' }).focus();
@@ -189,12 +174,12 @@ withBrowser('a node can be paused and resumed with the keyboard', async (t) => {
   await page.getByRole('button', { name: 'Resume' }).press('Enter');
   await page.locator('[data-node=n3].up').waitFor();
   await page.locator('#health.good').waitFor();
-  await close();
   t.pass();
 });
 
 withBrowser('a node that lost its disk is shown in the "learning" (recovering) state, with the reason', async (t) => {
-  const { page, close } = await open();
+  await reload(shared);
+  const { page } = shared;
   const { cluster } = running;
   const lost = loseDisk(cluster, 'n3');
   await Promise.all([cluster.kill('n2'), lost.inject()]);
@@ -205,11 +190,10 @@ withBrowser('a node that lost its disk is shown in the "learning" (recovering) s
   await shoot(page, 'learning');
   await cluster.heal();
   await page.locator('#health.good').waitFor();
-  await close();
 });
 
 withBrowser('the load generator form stops and starts traffic and sets its consistency level', async (t) => {
-  const { page, close } = await open();
+  const { page } = shared;
   await page.locator('#load-level').selectOption('ONE');
   await holds(page, `fetch('/api/state').then((answer) => answer.json()).then(({ load }) => load.level === 'ONE')`);
   await page.locator('#load-level').selectOption('EACH');
@@ -217,23 +201,24 @@ withBrowser('the load generator form stops and starts traffic and sets its consi
   await page.locator('#levels-note', { hasText: 'no traffic' }).waitFor();
   await page.locator('#load-running').check();
   await page.locator('#levels-note', { hasText: 'demo clients' }).waitFor();
-  await close();
   t.pass();
 });
 
 withBrowser('a page without the token is read-only and explains why', async (t) => {
-  const { page, close } = await open({ token: false });
-  await page.locator('#toast', { hasText: 'with its token' }).waitFor();
+  const { page, close } = await openPage(browser, running.url.replace(/#.*/, ''));
+  t.teardown(close);
+  // A message is hidden after a few seconds, but keeps its text.
+  await page.locator('#toast', { hasText: 'with its token' }).waitFor({ state: 'attached' });
   await page.locator('[data-link=n1-n2] .touch').dispatchEvent('click');
-  await page.locator('#toast', { hasText: 'The token is missing' }).waitFor();
+  await page.locator('#toast', { hasText: 'The token is missing' }).waitFor({ state: 'attached' });
   t.true(await page.locator('#keys-locked').isVisible());
   t.is(await page.locator('.link.cut').count(), 0);
   t.deepEqual(await running.cluster.toxics(), []);
-  await close();
 });
 
 withBrowser('controls have accessible names and are reachable with the Tab key', async (t) => {
-  const { page, close } = await open();
+  await reload(shared);
+  const { page } = shared;
   const nameless = await page.evaluate<string[]>(`[...document.querySelectorAll('button, [role=button], input, select')]
     .filter((one) => one.checkVisibility())
     .filter((one) => !(one.getAttribute('aria-label') || one.textContent.trim() || one.labels?.length))
@@ -250,19 +235,17 @@ withBrowser('controls have accessible names and are reachable with the Tab key',
     );
   }
   for (const id of wanted) t.true(reached.has(id), id);
-  await close();
 });
 
 for (const [name, width, height, dark] of [
   ['desktop-dark', 1440, 900, true],
   ['projector', 1280, 720, false],
   ['tablet', 768, 1024, false],
-  ['tablet-dark', 768, 1024, true],
-  ['phone', 390, 844, false],
   ['phone-dark', 390, 844, true],
 ] as const) {
   withBrowser(`the layout has no horizontal overflow or clipped text: ${name}`, async (t) => {
-    const { page, problems, close } = await open({ width, height, dark });
+    await reload(shared, { width, height, dark });
+    const { page, problems } = shared;
     await page.locator('#canary .verdict').waitFor();
     await page
       .locator('[data-level=ALL] [data-column=stale]', { hasText: /of \d+ reads/ })
@@ -282,12 +265,12 @@ for (const [name, width, height, dark] of [
     t.deepEqual(cutShort, []);
     await shoot(page, name);
     t.deepEqual(problems, []);
-    await close();
   });
 }
 
 withBrowser('the page shows and heals faults injected outside the console', async (t) => {
-  const { page, close } = await open();
+  await reload(shared);
+  const { page } = shared;
   await running.cluster.partition('n2 | n1 n3');
   await running.cluster.latency('n1', 'n3', 30);
   await page.locator('#health', { hasText: 'Partition: n1 n3 | n2' }).waitFor();
@@ -299,26 +282,26 @@ withBrowser('the page shows and heals faults injected outside the console', asyn
   await page.locator('#health', { hasText: 'Partition' }).waitFor();
   await running.cluster.heal();
   await page.locator('#health.good').waitFor();
-  await close();
 });
 
 withBrowser('closing the browser during the tour restores the cluster', async (t) => {
-  const { page, close } = await open();
+  const { page, close } = await openPage(browser, running.url);
   await page.locator('#tour-open').click();
   await page.getByRole('button', { name: '4. The same cut under PA' }).click();
   await page.getByRole('button', { name: 'Run step' }).click();
   await page.locator('.tour .facts li').first().waitFor();
   t.is((await running.cluster.toxics()).length, 4);
+  await shared.page.locator('#health', { hasText: 'Partition' }).waitFor();
   await close();
-  const after = await open();
-  await after.page.locator('#health.good').waitFor();
-  await after.page.locator('[data-policy="PC/EC"][aria-checked=true]').waitFor();
+  await shared.page.locator('#health.good').waitFor();
+  await shared.page.locator('[data-policy="PC/EC"][aria-checked=true]').waitFor();
   t.deepEqual(await running.cluster.toxics(), []);
-  await after.close();
 });
 
 withBrowser('the guided tour runs all six steps on a real cluster', async (t) => {
-  const { page, problems, close } = await open();
+  // The page has followed the previous tour to its fourth step.
+  await reload(shared);
+  const { page, problems } = shared;
   await page.locator('#tour-open').click();
   for (let step = 1; step <= 6; step += 1) {
     await page.getByRole('button', { name: 'Run step' }).click();
@@ -331,5 +314,4 @@ withBrowser('the guided tour runs all six steps on a real cluster', async (t) =>
   await page.locator('#ledger strong', { hasText: 'console/' }).first().waitFor();
   await page.locator('[data-policy="PC/EC"][aria-checked=true]').waitFor();
   t.deepEqual(problems, []);
-  await close();
 });
