@@ -3,6 +3,8 @@ import test, { type ExecutionContext } from 'ava';
 import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { initKeyspace, type InitOptions } from '../../../src/adapters/cassandra/keyspace-init.js';
 import { connect, type Client } from '../../../src/index.js';
+// AVA accepts no test after a pause, so the hook below must be declared after this module's top-level await.
+import './with-cassandra.js';
 
 export const OVER_THE_LIMIT = 106_000;
 
