@@ -1,13 +1,13 @@
 import { availableParallelism } from 'node:os';
 
 /** @param {string} file */
-const isSlow = (file) => /[\\/]test[\\/](integration|sim)[\\/]/.test(file);
+const isSlow = (file) => /[\\/]test[\\/](chaos|console|docs|integration|scenarios|sim)[\\/]/.test(file);
 
 export default {
   // dist-* folders are additional local builds. `npm test` uses only dist.
   files: ['dist{,-*}/test/**/*.test.js'],
   // More files than cores, because cluster tests spend much of their time waiting.
-  concurrency: Math.ceil(1.5 * availableParallelism()),
+  concurrency: 2 * availableParallelism(),
   /** Starts slow files first, so that no core is idle at the end. @param {string} a @param {string} b */
   sortTestFiles: (a, b) => Number(isSlow(b)) - Number(isSlow(a)) || a.localeCompare(b),
   // The longest time without any test result. A simulation can take minutes on a busy machine.
