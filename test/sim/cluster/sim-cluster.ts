@@ -132,6 +132,7 @@ export class SimCluster {
     this.steps += 1;
     if (this.steps > STEPS_MAX) throw new Violation('every run terminates', `${STEPS_MAX} steps`);
     event.run();
+    for (const { fatal } of this.machines) if (fatal !== undefined) throw fatal;
     return true;
   }
 

@@ -72,6 +72,8 @@ class Process implements Host {
 const SILENT: Log = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 
 export class SimNode {
+  /** Why a real node would have exited. The cluster throws it again, in case the node's code has caught it. */
+  fatal: Error | undefined;
   readonly name: string;
   readonly clock: MachineClock;
   readonly disk: SimDisk;
@@ -176,7 +178,7 @@ export class SimNode {
         observer.policyStateChanged(name, policyState);
       },
       onFatal: (error) => {
-        throw error;
+        throw (this.fatal = error);
       },
       onRemoved: () => this.crash(),
       onDataLoss: () => {
