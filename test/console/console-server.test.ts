@@ -7,6 +7,7 @@ import type { ConsoleView } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
 import { startConsoleServer } from '../../src/console/console-server.js';
 import { PAGES_MAX } from '../../src/console/event-streams.js';
+import { until } from '../until.js';
 import { NODES, depsFor, ScriptedCluster } from './scripted-cluster.js';
 
 const TOKEN = 'token-of-this-test';
@@ -199,11 +200,11 @@ test('the number of event streams is limited, and closing one frees a slot', asy
   t.true(watchers.every(({ status }) => status === 200));
   t.is((await ask('/api/events')).status, 503);
   watchers[0]!.leave();
-  for (;;) {
+  await until(async () => {
     const next = await open();
     next.leave();
-    if (next.status === 200) break;
-  }
+    return next.status === 200;
+  });
   for (const { leave } of watchers) leave();
 });
 

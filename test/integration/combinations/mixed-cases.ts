@@ -14,7 +14,7 @@ export const mixedCases: Cases = {
     const watch = db.watch({ prefix: 'mixed/batch/' });
     await watch.begun;
     await db.put('mixed/cached', 'old');
-    await using lease = await db.lock('mixed/lock', { ttlMs: 3_000 });
+    await using lease = await db.lock('mixed/lock', { ttlMs: 600_000 });
     const features = {
       async batch() {
         t.is((await db.putMany(entries)).find(({ ok }) => !ok)?.error, undefined);

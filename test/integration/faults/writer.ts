@@ -1,6 +1,7 @@
 /** Writes numbered keys and records which writes were acknowledged. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FulcrumError, type Client, type Level } from '../../../src/index.js';
+import { HANG_TIMEOUT_MS } from '../../until.js';
 import { PAUSE_MS } from '../calls/client-helpers.js';
 
 const READ_ROUNDS_MAX = 10;
@@ -13,6 +14,7 @@ export class Writer {
   /** Error counts by code. */
   readonly refused = new Map<string, number>();
   #next = 0;
+  #acknowledgedMs = performance.now();
 
   constructor(
     private readonly client: Client,
@@ -58,8 +60,9 @@ export class Writer {
     try {
       await this.client.put(key, `value ${number}`, { level: this.level });
       this.acknowledged.set(key, `value ${number}`);
+      this.#acknowledgedMs = performance.now();
     } catch (error) {
-      if (!(error instanceof FulcrumError)) throw error;
+      if (!(error instanceof FulcrumError) || performance.now() > this.#acknowledgedMs + HANG_TIMEOUT_MS) throw error;
       this.refused.set(error.code, (this.refused.get(error.code) ?? 0) + 1);
       await sleep(PAUSE_MS);
     }

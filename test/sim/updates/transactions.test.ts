@@ -14,6 +14,21 @@ function order(db: Client, n: number, timeoutMs?: number): Promise<number | unde
   );
 }
 
+for (const count of [1, 5]) {
+  scenario(`50 transactions on one key from ${count} clients need few attempts`, async (t, simulation) => {
+    const clients = await Promise.all(upTo(count).map(() => simulation.connect()));
+    let runs = 0;
+    const sell = (n: number): Promise<number> =>
+      clients[n % count]!.transaction((tx) => {
+        runs += 1;
+        tx.put(`order/${n}`, n);
+        return add(tx, 'sold', 1);
+      });
+    t.is(new Set(await Promise.all(upTo(50).map(sell))).size, 50);
+    t.true(runs <= 250, `${runs} runs; without a queue there are up to 1,275`);
+  });
+}
+
 for (const count of [1, 5, 50]) {
   scenario(`50 orders of one article from ${count} clients succeed with default options`, async (t, simulation) => {
     const clients = await Promise.all(upTo(count).map(() => simulation.connect(() => 5)));
