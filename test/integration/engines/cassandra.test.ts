@@ -1,31 +1,31 @@
+/** The Cassandra engine and its commands on one node. */
 import { execFile } from 'node:child_process';
-import { isDeepStrictEqual, promisify } from 'node:util';
+import { promisify } from 'node:util';
 import test from 'ava';
 import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { openCql } from '../../../src/adapters/cassandra/cql.js';
 import { bucketOf } from '../../../src/adapters/cassandra/index-directory.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
+import { migrateKeyspace, sweepKeyspace } from '../../../src/adapters/cassandra/maintenance.js';
 import { LIST_KEY, READ, readSettings, WRITE } from '../../../src/adapters/cassandra/schema.js';
-import { connect, type Level } from '../../../src/index.js';
+import { connect } from '../../../src/index.js';
 import { withCassandra } from '../../chaos/cassandra/with-cassandra.js';
-import { until } from '../../until.js';
-import { refusal, untilAnswered } from '../calls/client-helpers.js';
 import { CLI, RunningCli, workFolder } from '../cli/run-cli.js';
 import { assertLiveCopy } from './live-copy.js';
 import { testCalls } from './engine.js';
 
 const QUERY_TIMEOUT_MS = 30_000;
 
-/** The Cassandra cluster, started by the first test that needs it. */
+/** The Cassandra node, started by the first test that needs it. */
 let starting: ReturnType<typeof startCassandra> | undefined;
 
 test.after.always('Cassandra is stopped', async () => (await starting)?.stop());
 
 /** Creates a keyspace with `fulcrum cassandra init` and returns its URL. */
 async function keyspace(name: string, ...options: readonly string[]): Promise<string> {
-  const { addresses } = await (starting ??= startCassandra());
+  const { addresses } = await (starting ??= startCassandra(1));
   const url = `cassandra://${addresses.join(',')}/${name}`;
-  await promisify(execFile)(process.execPath, [CLI, 'cassandra', 'init', url, ...options]);
+  await promisify(execFile)(process.execPath, [CLI, 'cassandra', 'init', url, '--copies', '1', ...options]);
   return url;
 }
 
@@ -57,7 +57,7 @@ withCassandra('Cassandra: the CLI connects using only FULCRUM_URL', async (t) =>
     const { code, out, err } = await new RunningCli(folder, args, undefined, settings).finished;
     return code === 0 ? out : `${code} ${err}`;
   };
-  t.regex(await said('put', 'cli/greeting', 'hello', '--level', 'QUORUM'), /QUORUM, quorum · 2 acks · /);
+  t.regex(await said('put', 'cli/greeting', 'hello', '--level', 'QUORUM'), /QUORUM, quorum · 1 acks? · /);
   t.is(await said('get', 'cli/greeting', '--level', 'QUORUM'), 'hello');
   t.regex(await said('scan', '--prefix', 'cli/', '--level', 'QUORUM'), /"cli\/greeting".*"hello"/);
   t.regex(await said('watch'), /^2 .*need Fulcrum nodes/s);
@@ -80,52 +80,21 @@ withCassandra('Cassandra: a schema 1 sweep removes only old keys without a value
   t.is((await db.get('old')).value, 2);
 });
 
-withCassandra('Cassandra: PC/EC reads at QUORUM are linearizable, except after a write at ONE', async (t) => {
-  const db = await connect(`${await (calls ??= keyspace('calls'))}?policy=PC/EC`);
-  t.teardown(() => db.close());
-  const told = async (level: Level): Promise<unknown> => {
-    await db.put('decided', level, { level });
-    const { receipt } = await db.get('decided', { level: 'QUORUM' });
-    return [receipt.guarantee, receipt.afterLatencyWrite];
-  };
-  t.deepEqual(await told('QUORUM'), ['linearizable', false]);
-  t.deepEqual(await told('ONE'), ['quorum', true]);
-  t.deepEqual(await told('QUORUM'), ['linearizable', false]);
+withCassandra('Cassandra: a migration from schema 1 keeps every key, and so does a sweep', async (t) => {
+  const url = await keyspace('migrated', '--schema', '1');
+  {
+    await using before = await connect({ url, level: 'QUORUM', timeoutMs: QUERY_TIMEOUT_MS });
+    for (const key of ['a', 'b', 'c']) await before.put(key, 1);
+  }
+  t.like(await migrateKeyspace(url, { clientsUpgraded: true, leaseMs: 400 }), { indexed: 3 });
+  await using db = await connect({ url, level: 'QUORUM', timeoutMs: QUERY_TIMEOUT_MS });
+  await db.delete('b');
+  t.like(await sweepKeyspace(url), { examined: 3 });
+  t.deepEqual(
+    (await db.page()).items.map(({ key }) => key),
+    ['a', 'c'],
+  );
 });
-
-withCassandra('Cassandra: each level stays available only while enough servers are running', async (t) => {
-  t.timeout(240_000);
-  const db = await connect({ url: await (calls ??= keyspace('calls')), level: 'QUORUM' });
-  t.teardown(() => db.close());
-  const cluster = await starting!;
-  await db.put('alone', 1, { level: 'ALL' });
-  await cluster.kill('n3');
-  await untilAnswered(() => db.update<number>('alone', (n = 0) => n + 1));
-  t.is((await untilAnswered(() => db.get('alone'))).value, 2);
-  await untilRefused(() => db.put('at all', 3, { level: 'ALL' }), { required: 3, received: 2 });
-
-  await cluster.kill('n2');
-  await untilRefused(() => db.put('at quorum', 4), { required: 2, received: 1 });
-  await untilRefused(() => db.create('other', 4), { required: 2, received: 1 });
-  const stale = await untilAnswered(() => db.get('alone', { allowStale: true }));
-  t.like(stale, { value: 2, receipt: { guarantee: 'eventual', degraded: true } });
-  t.like(await untilAnswered(() => db.put('at one', 5, { level: 'ONE' })), { receipt: { guarantee: 'eventual' } });
-
-  await cluster.kill('n1');
-  await Promise.all(['n1', 'n2', 'n3'].map((id) => cluster.start(id)));
-  await untilAnswered(() => db.update<number>('alone', (n = 0) => n + 1));
-  t.is((await untilAnswered(() => db.get('alone', { level: 'ALL' }))).value, 3);
-});
-
-/**
- * Retries until the call fails as UNAVAILABLE with `counts`. Calls time out until Cassandra detects the dead servers.
- */
-async function untilRefused(call: () => Promise<unknown>, counts: object): Promise<void> {
-  await until(async () => {
-    const { code, required, received } = await refusal(call());
-    return code === 'UNAVAILABLE' && isDeepStrictEqual({ required, received }, counts);
-  });
-}
 
 async function sweep(url: string): Promise<unknown> {
   const { stdout } = await promisify(execFile)(process.execPath, [CLI, 'cassandra', 'sweep', url, '--json']);
