@@ -11,7 +11,7 @@ export default {
   /** Starts slow files first, so that no core is idle at the end. @param {string} a @param {string} b */
   sortTestFiles: (a, b) => Number(isSlow(b)) - Number(isSlow(a)) || a.localeCompare(b),
   // The longest time without any test result. A simulation can take minutes on a busy machine.
-  timeout: '5m',
+  timeout: '10m',
   require: ['./scripts/record-file-time.mjs'],
   // Each file needs its own process, because tests use native addons, signals and process.exit.
   workerThreads: false,

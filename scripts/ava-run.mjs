@@ -1,6 +1,4 @@
 import { spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { constants, setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
 import { join } from 'node:path';
@@ -10,26 +8,18 @@ const cli = join(root, 'node_modules', 'ava', 'entrypoints', 'cli.mjs');
 
 /** Runs AVA with its usual output passed through live, and counts its results from that output.
  * @param {string[]} selection file patterns and options for AVA
- * @param {{ env?: Record<string, string>, isBackground?: boolean }} [settings] `env` adds to the environment. A
- *   background run gets only CPU time that other processes leave idle.
+ * @param {Record<string, string>} variables added to the environment
  * @returns {Promise<{ passed: number, failed: number, skipped: number, failedTitles: string[] }>}
  */
-export async function runAva(selection, { env: added = {}, isBackground = false } = {}) {
-  const env = { ...(process.stdout.isTTY && { FORCE_COLOR: '1' }), ...process.env, ...added };
-  const detached = isBackground && process.platform === 'linux';
-  const options = { cwd: root, env, detached };
-  const ava = spawn(process.execPath, [cli, ...selection], { ...options, stdio: ['ignore', 'pipe', 'inherit'] });
-  if (isBackground && ava.pid !== undefined) lowerPriority(ava.pid);
+export async function runAva(selection, variables) {
+  const env = { ...(process.stdout.isTTY && { FORCE_COLOR: '1' }), ...process.env, ...variables };
+  const ava = spawn(process.execPath, [cli, ...selection], { cwd: root, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const finished = new Promise((resolve, reject) => ava.once('error', reject).once('close', resolve));
   /**
-   * The terminal sends SIGINT to AVA directly, unless AVA has its own session.
+   * The terminal sends SIGINT to AVA directly.
    * @param {NodeJS.Signals} signal
    */
-  const interrupt = (signal) => {
-    if (detached && ava.pid !== undefined && ava.exitCode === null && ava.signalCode === null)
-      process.kill(-ava.pid, signal);
-    else if (signal === 'SIGTERM') ava.kill(signal);
-  };
+  const interrupt = (signal) => void (signal === 'SIGTERM' && ava.kill(signal));
   process.on('SIGTERM', interrupt).on('SIGINT', interrupt);
   const tally = new AvaTally();
   for await (const line of createInterface({ input: ava.stdout })) {
@@ -39,20 +29,6 @@ export async function runAva(selection, { env: added = {}, isBackground = false 
   const exitCode = await finished;
   process.off('SIGTERM', interrupt).off('SIGINT', interrupt);
   return tally.result(exitCode === 0);
-}
-
-/**
- * Gives a process and its future children the lowest CPU priority. Linux may share the CPU between sessions first, and
- * each node of a test has its own. The process must therefore lead a session, whose priority is lowered too.
- * @param {number} pid
- */
-function lowerPriority(pid) {
-  setPriority(pid, constants.priority.PRIORITY_LOW);
-  try {
-    writeFileSync(`/proc/${pid}/autogroup`, String(constants.priority.PRIORITY_LOW));
-  } catch {
-    // This system does not schedule by session.
-  }
 }
 
 /**

@@ -27,17 +27,14 @@ export async function withFileTimes(run) {
 }
 
 /**
- * Returns a table of the slowest files. A background file is ranked by CPU time, because it mostly waits for a core.
+ * Returns a table of the slowest files. CPU time includes the file's child processes.
  * @param {readonly FileTime[]} times
- * @param {readonly string[]} background
  */
-export function slowestFiles(times, background) {
-  /** @param {FileTime} time */
-  const rank = (time) => Math.max(time.cpuSeconds, background.includes(time.file) ? 0 : time.elapsedSeconds);
+export function slowestFiles(times) {
   /** @param {number} seconds */
   const cell = (seconds) => `${seconds.toFixed(1)} s`.padStart(9);
   const rows = times
-    .toSorted((a, b) => rank(b) - rank(a))
+    .toSorted((a, b) => b.elapsedSeconds - a.elapsedSeconds)
     .slice(0, FILES_LISTED)
     .map(({ file, elapsedSeconds, cpuSeconds }) => `${cell(elapsedSeconds)} ${cell(cpuSeconds)}  ${file}`);
   return ['  elapsed       CPU  slowest files', ...rows].join('\n');

@@ -38,17 +38,6 @@ export function suiteOf(file) {
   return named ?? FOLDER_SUITES.get(file.split('/')[1] ?? '') ?? 'quick';
 }
 
-/**
- * Splits files into two runs that proceed at the same time. Simulations cannot time out, because they use virtual time,
- * so they run in the background on the CPU time that the other tests leave idle.
- * @param {readonly string[]} files
- */
-export function splitIntoRuns(files) {
-  const background = files.filter((file) => covers('test/sim', file));
-  if (background.length === files.length) return { foreground: [...files], background: [] };
-  return { foreground: files.filter((file) => !background.includes(file)), background };
-}
-
 /** Whether `file` is `path` or is inside it.
  * @param {string} path
  * @param {string} file

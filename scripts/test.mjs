@@ -5,7 +5,7 @@ import { slowestFiles, withFileTimes } from './file-times.mjs';
 import { compiles, isFormatted, lints } from './gates.mjs';
 import { prepareDependencies } from './prepare.mjs';
 import { root } from './root.mjs';
-import { covers, splitIntoRuns, suiteOf, SUITES, testFiles } from './test-suites.mjs';
+import { covers, suiteOf, SUITES, testFiles } from './test-suites.mjs';
 
 const AVA_OPTION_WITH_VALUE = /^(-[mcT]|--(match|concurrency|timeout|node-arguments))$/;
 
@@ -58,32 +58,13 @@ async function runTests() {
   const selected = selectFiles();
   // Extra CA certificates triple the startup time of every Node process, and quick tests connect only to loopback.
   if (selected.every((file) => suiteOf(file) === 'quick')) delete process.env.NODE_EXTRA_CA_CERTS;
-  // --match needs a single run, because AVA fails a run in which no title matches.
-  const { foreground, background } = matchesTitles ? { foreground: selected, background: [] } : splitIntoRuns(selected);
-  const { runs, times } = await withFileTimes(async (env) => {
-    const running = [runFiles(foreground, [], { env })];
-    if (background.length > 0) running.push(runFiles(background, ['--timeout=60m'], { env, isBackground: true }));
-    return { runs: await Promise.all(running) };
-  });
-  console.log(`\n${slowestFiles(times, background)}\n`);
-  let failures = 0;
-  for (const tests of runs) {
-    results.passed += tests.passed;
-    results.skipped += tests.skipped;
-    failures += tests.failed;
-    failedTitles.push(...tests.failedTitles);
-  }
-  return failures;
-}
-
-/**
- * @param {readonly string[]} files
- * @param {readonly string[]} options for AVA
- * @param {Parameters<typeof runAva>[1]} settings
- */
-function runFiles(files, options, settings) {
-  const compiled = files.map((file) => `dist/${file.replace(/\.ts$/, '.js')}`);
-  return runAva([...compiled, ...options, ...avaOptions], settings);
+  const compiled = selected.map((file) => `dist/${file.replace(/\.ts$/, '.js')}`);
+  const tests = await withFileTimes((env) => runAva([...compiled, ...avaOptions], env));
+  console.log(`\n${slowestFiles(tests.times)}\n`);
+  results.passed += tests.passed;
+  results.skipped += tests.skipped;
+  failedTitles.push(...tests.failedTitles);
+  return tests.failed;
 }
 
 /** Returns the test files named on the command line, or those of the selected suites if none are named. */

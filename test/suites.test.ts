@@ -1,18 +1,17 @@
-/** Checks how the test script assigns files to suites and runs, and which files it lists as the slowest. */
+/** Checks how the test script assigns files to suites, and which files it lists as the slowest. */
 import test from 'ava';
 
 interface TestSuites {
   readonly testFiles: () => string[];
   readonly suiteOf: (file: string) => string;
-  readonly splitIntoRuns: (files: readonly string[]) => Record<'foreground' | 'background', string[]>;
 }
 
 interface FileTimes {
-  readonly slowestFiles: (times: readonly object[], background: readonly string[]) => string;
+  readonly slowestFiles: (times: readonly object[]) => string;
 }
 
 const script = (name: string): Promise<unknown> => import(new URL(`../../scripts/${name}`, import.meta.url).href);
-const { testFiles, suiteOf, splitIntoRuns } = (await script('test-suites.mjs')) as TestSuites;
+const { testFiles, suiteOf } = (await script('test-suites.mjs')) as TestSuites;
 const { slowestFiles } = (await script('file-times.mjs')) as FileTimes;
 const files = testFiles();
 
@@ -32,31 +31,16 @@ test('a file is in the suite of its folder, unless its name has a suite', (t) =>
 
 test('no file name has a misspelled suite', (t) => {
   const unknown = files.filter((file) => !/^[^.]+(\.property)?(\.(quick|extended|release))?\.test\.ts$/.test(file));
+  t.true(files.includes('test/suites.test.ts'));
   t.deepEqual(unknown, []);
 });
 
-test('every test file is in exactly one run', (t) => {
-  const { foreground, background } = splitIntoRuns(files);
-  t.true(foreground.includes('test/suites.test.ts'));
-  t.true(background.includes('test/sim/seeds.test.ts'));
-  t.deepEqual([...foreground, ...background].sort(), files);
-});
-
-test('simulations run in the background only beside other tests', (t) => {
-  const foreground = ['test/sim/seeds.test.ts'];
-  t.deepEqual(splitIntoRuns(foreground), { foreground, background: [] });
-});
-
-test('the ten slowest files are listed, and a background file is ranked by its CPU time', (t) => {
-  const times = [
-    ...Array.from({ length: 12 }, (_, index) => ({ file: `f${index}`, elapsedSeconds: index, cpuSeconds: 1 })),
-    { file: 'starved', elapsedSeconds: 900, cpuSeconds: 9.5 },
-    { file: 'parallel', elapsedSeconds: 8, cpuSeconds: 15 },
-  ];
-  const rows = slowestFiles(times, ['starved']).split('\n').slice(1);
+test('the ten slowest files are listed, slowest first', (t) => {
+  const times = Array.from({ length: 12 }, (_, index) => ({ file: `f${index}`, elapsedSeconds: index, cpuSeconds: 1 }));
+  const rows = slowestFiles(times).split('\n').slice(1);
   t.deepEqual(
     rows.map((row) => row.split(' ').at(-1)),
-    ['parallel', 'f11', 'f10', 'starved', 'f9', 'f8', 'f7', 'f6', 'f5', 'f4'],
+    ['f11', 'f10', 'f9', 'f8', 'f7', 'f6', 'f5', 'f4', 'f3', 'f2'],
   );
-  t.is(rows[0], '    8.0 s    15.0 s  parallel');
+  t.is(rows[0], '   11.0 s     1.0 s  f11');
 });

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 50;
-/** Detects a hang shortly before AVA's own timeout, which would not name the condition. */
+/** Detects a hang before AVA's own timeout, which would not name the condition. */
 export const HANG_TIMEOUT_MS = 280_000;
 
 type Condition<T> = () => T | Promise<T>;
