@@ -23,10 +23,19 @@ export interface CassandraPlan {
   readonly storagePort: number;
   /** Requires a login and checks permissions. The first role is `cassandra`, with the password `cassandra`. */
   readonly hasRoles?: boolean;
+  /** Replaces the server's timeouts for reads and writes, which are between 1 and 10 s by default. */
+  readonly requestTimeoutMs?: number;
 }
 
 export const DATACENTER = 'datacenter1';
 const HEAP_MB = 512;
+const TIMEOUTS = [
+  'read_request_timeout',
+  'range_request_timeout',
+  'write_request_timeout',
+  'cas_contention_timeout',
+  'request_timeout',
+];
 
 /** Returns the contents of the node's configuration files, by file name. */
 export function settingsOf(plan: CassandraPlan, node: CassandraNode): ReadonlyMap<string, string> {
@@ -39,7 +48,7 @@ export function settingsOf(plan: CassandraPlan, node: CassandraNode): ReadonlyMa
 
 /** Returns cassandra.yaml, written as JSON (a subset of YAML). */
 function yamlOf(plan: CassandraPlan, node: CassandraNode): string {
-  const { name, folder, nodes, port, storagePort, hasRoles } = plan;
+  const { name, folder, nodes, port, storagePort, hasRoles, requestTimeoutMs } = plan;
   const data = (kind: string): string => join(folder, node.id, kind);
   const seeds = nodes.map(({ broadcastAddress }) => broadcastAddress).join(',');
   const settings = {
@@ -70,6 +79,7 @@ function yamlOf(plan: CassandraPlan, node: CassandraNode): string {
     memtable_offheap_space: '64MiB',
     concurrent_reads: 8,
     concurrent_writes: 16,
+    ...(requestTimeoutMs !== undefined && Object.fromEntries(TIMEOUTS.map((one) => [one, `${requestTimeoutMs}ms`]))),
     ...(hasRoles === true && { authenticator: 'PasswordAuthenticator', authorizer: 'CassandraAuthorizer' }),
   };
   return `${JSON.stringify(settings, null, 2)}\n`;

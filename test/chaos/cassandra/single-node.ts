@@ -1,20 +1,18 @@
 /** One Cassandra node that the tests of a file share, with the default limit of 100,000 tombstones per read. */
 import test, { type ExecutionContext } from 'ava';
-import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { initKeyspace, type InitOptions } from '../../../src/adapters/cassandra/keyspace-init.js';
 import { connect, type Client } from '../../../src/index.js';
-// AVA accepts no test after a pause, so the hook below must be declared after this module's top-level await.
-import './with-cassandra.js';
+import { startSingleNode } from './with-cassandra.js';
 
 export const OVER_THE_LIMIT = 106_000;
 
-let starting: ReturnType<typeof startCassandra> | undefined;
+let starting: ReturnType<typeof startSingleNode> | undefined;
 
 test.after.always('Cassandra is stopped', async () => (await starting)?.stop());
 
 export async function keyspace(t: ExecutionContext, name: string, options?: InitOptions): Promise<string> {
   t.timeout(240_000);
-  const url = `cassandra://${(await (starting ??= startCassandra(1))).addresses[0]}/${name}`;
+  const url = `cassandra://${(await (starting ??= startSingleNode())).addresses[0]}/${name}`;
   if (options !== undefined) await initKeyspace(url, { copies: 1, ...options });
   return url;
 }

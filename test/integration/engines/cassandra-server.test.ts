@@ -4,13 +4,13 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
-import { startCassandra, type CassandraCluster } from '../../../chaos/cassandra/cassandra-cluster.js';
+import type { CassandraCluster } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
 import { openCql, type Cql } from '../../../src/adapters/cassandra/cql.js';
 import { COMPARE_AND_SET, READ, WRITE } from '../../../src/adapters/cassandra/schema.js';
 import { connect, type Client, type ConnectOptions } from '../../../src/index.js';
 import { PROTOCOL_ERRORS } from '../../adapters/cassandra/protocol-errors.js';
-import { withCassandra } from '../../chaos/cassandra/with-cassandra.js';
+import { startSingleNode, withCassandra } from '../../chaos/cassandra/with-cassandra.js';
 import { refusal } from '../calls/client-helpers.js';
 import { CLI, workFolder } from '../cli/run-cli.js';
 import { Authority } from '../edge/certificates.js';
@@ -35,7 +35,7 @@ function node(t: ExecutionContext): Promise<string> {
 }
 
 async function start(): Promise<string> {
-  cluster = await startCassandra(1, async (plan) => ({ ...plan, hasRoles: true }));
+  cluster = await startSingleNode(true);
   const [address] = cluster.addresses as [string];
   const url = `cassandra://${ADMIN}@${address}/Shop`;
   const place = await parseCassandraUrl(url);

@@ -2,14 +2,13 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import test from 'ava';
-import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { openCql } from '../../../src/adapters/cassandra/cql.js';
 import { bucketOf } from '../../../src/adapters/cassandra/index-directory.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
 import { migrateKeyspace, sweepKeyspace } from '../../../src/adapters/cassandra/maintenance.js';
 import { LIST_KEY, READ, readSettings, WRITE } from '../../../src/adapters/cassandra/schema.js';
 import { connect } from '../../../src/index.js';
-import { withCassandra } from '../../chaos/cassandra/with-cassandra.js';
+import { startSingleNode, withCassandra } from '../../chaos/cassandra/with-cassandra.js';
 import { CLI, RunningCli, workFolder } from '../cli/run-cli.js';
 import { assertLiveCopy } from './live-copy.js';
 import { testCalls } from './engine.js';
@@ -17,13 +16,13 @@ import { testCalls } from './engine.js';
 const QUERY_TIMEOUT_MS = 30_000;
 
 /** The Cassandra node, started by the first test that needs it. */
-let starting: ReturnType<typeof startCassandra> | undefined;
+let starting: ReturnType<typeof startSingleNode> | undefined;
 
 test.after.always('Cassandra is stopped', async () => (await starting)?.stop());
 
 /** Creates a keyspace with `fulcrum cassandra init` and returns its URL. */
 async function keyspace(name: string, ...options: readonly string[]): Promise<string> {
-  const { addresses } = await (starting ??= startCassandra(1));
+  const { addresses } = await (starting ??= startSingleNode());
   const url = `cassandra://${addresses.join(',')}/${name}`;
   await promisify(execFile)(process.execPath, [CLI, 'cassandra', 'init', url, '--copies', '1', ...options]);
   return url;
@@ -33,7 +32,7 @@ let calls: Promise<string> | undefined;
 
 testCalls('Cassandra', withCassandra as typeof test, async (t, options) => {
   t.timeout(240_000);
-  const client = await connect({ url: await (calls ??= keyspace('calls')), ...options });
+  const client = await connect({ url: await (calls ??= keyspace('calls')), timeoutMs: QUERY_TIMEOUT_MS, ...options });
   t.teardown(() => client.close());
   return client;
 });
@@ -65,7 +64,7 @@ withCassandra('Cassandra: the CLI connects using only FULCRUM_URL', async (t) =>
 
 withCassandra('Cassandra: a schema 1 sweep removes only old keys without a value from the key index', async (t) => {
   const url = await keyspace('swept', '--schema', '1');
-  const db = await connect({ url, level: 'QUORUM' });
+  const db = await connect({ url, level: 'QUORUM', timeoutMs: QUERY_TIMEOUT_MS });
   t.teardown(() => db.close());
   await db.put('new', 1);
   await db.delete('new');

@@ -25,7 +25,7 @@ export async function assertLiveCopy(t: ExecutionContext, url: string): Promise<
   t.timeout(300_000);
   await using cluster = await startCluster();
   await using here = await cluster.connect();
-  await using there = await connect({ url });
+  await using there = await connect({ url, timeoutMs: 30_000 });
   const keys = Array.from({ length: KEYS }, (_, index) => `k${String(index).padStart(5, '0')}`);
   await putAll(
     here,
@@ -48,7 +48,7 @@ export async function assertLiveCopy(t: ExecutionContext, url: string): Promise<
   for (const key of [keys[0]!, keys[KEYS - 1]!]) await here.delete(key, QUORUM);
   for (const key of [keys[1]!, keys[KEYS - 2]!]) await here.put(key, 'changed', QUORUM);
   const second = await begin().finished;
-  t.is(second.code, 0, second.err);
+  t.is(second.code, 0, second.out + second.err);
   const { continued, copied } = JSON.parse(second.out) as { continued: boolean; copied: number };
   t.true(continued && copied < KEYS, `${copied} of ${KEYS} keys were copied the second time`);
   t.deepEqual(readdirSync(folder), []);
