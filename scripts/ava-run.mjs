@@ -19,7 +19,9 @@ export async function runAva(selection, variables) {
    * The terminal sends SIGINT to AVA directly.
    * @param {NodeJS.Signals} signal
    */
-  const interrupt = (signal) => void (signal === 'SIGTERM' && ava.kill(signal));
+  const interrupt = (signal) => {
+    if (signal === 'SIGTERM') ava.kill(signal);
+  };
   process.on('SIGTERM', interrupt).on('SIGINT', interrupt);
   const tally = new AvaTally();
   for await (const line of createInterface({ input: ava.stdout })) {

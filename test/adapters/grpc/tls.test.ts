@@ -19,9 +19,11 @@ test.before(async () => {
 const LOOPBACK = ['127.0.0.1'];
 const shownBy = (authority: Authority, hosts: readonly string[]): Tls => checkedTls(authority.issue('a node', hosts));
 
-const warnings = ({ logged }: LinkNode): string[] => logged.lines.filter((line) => line.startsWith('No link to b:'));
-const failures = ({ logged }: LinkNode): string[] =>
-  logged.lines.filter((line) => line.startsWith('The peer link is down'));
+/** Leaves out handshakes that timed out, which a busy machine can cause before the attempt that the test checks. */
+const linesOf = ({ logged }: LinkNode, start: string): string[] =>
+  logged.lines.filter((line) => line.startsWith(start) && !line.includes('did not answer within'));
+const warnings = (one: LinkNode): string[] => linesOf(one, 'No link to b:');
+const failures = (one: LinkNode): string[] => linesOf(one, 'The peer link is down');
 
 /** Starts two test nodes, of which `a` connects to `b`. */
 async function withLink(a: Tls | undefined, b: Tls | undefined, use: (a: LinkNode, b: LinkNode) => Promise<void>) {
@@ -38,7 +40,7 @@ async function withLink(a: Tls | undefined, b: Tls | undefined, use: (a: LinkNod
   }
 }
 
-test('nodes with certificates from the same CA connect', async (t) => {
+test.serial('nodes with certificates from the same CA connect', async (t) => {
   await withLink(shownBy(ours, LOOPBACK), shownBy(ours, LOOPBACK), async (a, b) => {
     await until(() => a.ups.length === 1, 'the link is up');
     t.deepEqual(a.ups, [b.process]);
@@ -46,7 +48,7 @@ test('nodes with certificates from the same CA connect', async (t) => {
   });
 });
 
-test('tls.name replaces the host name in certificate verification', async (t) => {
+test.serial('tls.name replaces the host name in certificate verification', async (t) => {
   const named = { ...shownBy(ours, ['kv.example']), name: 'kv.example' };
   await withLink(named, named, async (a) => {
     await until(() => a.ups.length === 1, 'the link is up');
@@ -77,7 +79,7 @@ for (const [what, sides, expected] of [
   ],
   ['without TLS', () => [shownBy(ours, LOOPBACK), undefined], /the server did not answer with TLS/],
 ] as const) {
-  test(`a peer ${what} is rejected with one logged warning`, async (t) => {
+  test.serial(`a peer ${what} is rejected with one logged warning`, async (t) => {
     const [dialling, dialled] = sides();
     await withLink(dialling, dialled, async (a, b) => {
       await until(() => failures(a).length >= 3, 'it was dialled three times');
@@ -88,7 +90,7 @@ for (const [what, sides, expected] of [
   });
 }
 
-test('a node rejects a peer with no certificate or one from another CA', async (t) => {
+test.serial('a node rejects a peer with no certificate or one from another CA', async (t) => {
   for (const shown of [undefined, { ...shownBy(theirs, LOOPBACK), ca: Buffer.from(ours.pem) }]) {
     await withLink(shown, shownBy(ours, LOOPBACK), async (a, b) => {
       await until(() => failures(a).length >= 2, 'it was dialled twice');
@@ -98,7 +100,7 @@ test('a node rejects a peer with no certificate or one from another CA', async (
   }
 });
 
-test('SDK streams and admin watches present the client certificate', async (t) => {
+test.serial('SDK streams and admin watches present the client certificate', async (t) => {
   const live = new FakeLive();
   const { server } = await startWire({ tls: shownBy(ours, LOOPBACK), live });
   t.teardown(() => server.stop());

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { Schedule } from '../../../chaos/run/schedule.js';
 import { until } from '../../until.js';
@@ -16,15 +17,12 @@ test('each distinct time is reached in order, and only after its wait has ended'
 });
 
 test('a wait postpones the later times', async (t) => {
-  let resumedMs: number | undefined;
-  const schedule = new Schedule([0, 100], async () => {
-    if (resumedMs !== undefined) return;
-    await new Promise((resolve) => setTimeout(resolve, 150));
-    resumedMs = performance.now();
-  });
+  const startMs = performance.now();
+  const waitsMs = [200];
+  const schedule = new Schedule([0, 100], () => sleep(waitsMs.pop() ?? 0));
   await schedule.reach(100);
-  // A timer can fire slightly early.
-  t.true(performance.now() - resumedMs! >= 50);
+  // Each timer can fire slightly early.
+  t.true(performance.now() - startMs >= 290);
 });
 
 test('a failed wait rejects its time and the later ones', async (t) => {
