@@ -225,11 +225,15 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   /** Whether this node can serve requests: it votes, has loaded the user list and can reach a majority. */
-  ready(): boolean {
+  canServe(): boolean {
     const nodes = this.#ring.replicasOf(MEMBERSHIP_KEY);
     const reachable = nodes.filter((id) => id === this.id || this.reaches(id)).length;
     const isReady = this.#membership.members.votes && this.#users.isKnown && !this.#stopping;
     return isReady && reachable >= majority(nodes.length);
+  }
+
+  ready(): boolean {
+    return this.canServe();
   }
 
   /** Whether the peer is a voter that the failure detector considers alive. */

@@ -76,7 +76,7 @@ export class TestCluster {
     for (const id of nodes) this.members.set(id, this.#member(id, { nodes, replicas, policy }, options));
     for (const { node } of this.members.values()) node.start();
     this.timeline.settle();
-    while (![...this.members.values()].every(({ node }) => node.ready())) this.timeline.advance(5);
+    while (![...this.members.values()].every(({ node }) => node.canServe())) this.timeline.advance(5);
   }
 
   of(id: string): Member {

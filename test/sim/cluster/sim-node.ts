@@ -231,6 +231,12 @@ export class SimNode {
     this.#options.network.detach(this.name);
   }
 
+  /** Stops the node as SIGTERM does, and ends its process. */
+  async stop(): Promise<void> {
+    await this.#process?.node?.stop();
+    this.crash();
+  }
+
   pause(): void {
     if (this.#process !== undefined) this.#process.paused = true;
   }
@@ -313,10 +319,15 @@ export class SimNode {
     return id === this.name || this.#process?.node?.reaches(id) === true;
   }
 
-  /** Whether this node is ready and considers every member reachable. */
+  /** Whether /readyz would answer 200. */
+  get isReady(): boolean {
+    return this.#process?.node?.ready() === true;
+  }
+
+  /** Whether this node serves requests and considers every member reachable. */
   get reachesAll(): boolean {
     const node = this.#process?.node;
-    return node?.ready() === true && node.layout.nodes.every((id) => this.reaches(id));
+    return node?.canServe() === true && node.layout.nodes.every((id) => this.reaches(id));
   }
 
   /** Returns the time that the node reports to clients. */

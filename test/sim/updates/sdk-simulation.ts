@@ -55,6 +55,7 @@ export class SdkSimulation {
   readonly cluster: SimCluster;
   readonly random: Prng;
   readonly #clock: ClientClock;
+  readonly #transports: FakeCluster[] = [];
 
   constructor(
     seed = 1,
@@ -88,7 +89,8 @@ export class SdkSimulation {
   }
 
   #connect(link: Link, options: ClientOptions, wireVersion: number, through?: string): Promise<Client> {
-    const transport = new FakeCluster(this.#clock, { policy: this.policy });
+    const transport = new FakeCluster(this.#clock, { policy: this.policy, nodes: this.cluster.layout.nodes });
+    this.#transports.push(transport);
     for (const { name } of this.cluster.nodes) transport.wireVersions.set(name, wireVersion);
     const deliver = (delayMs: number, run: () => void): void => {
       if (delayMs < Infinity) this.#clock.setTimer(delayMs, run);
@@ -107,6 +109,35 @@ export class SdkSimulation {
 
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.#clock.setTimer(ms, resolve));
+  }
+
+  /** Resolves once `condition` holds. */
+  async until(condition: () => boolean): Promise<void> {
+    while (!condition()) await this.sleep(5);
+  }
+
+  /** Stops a node gracefully, and then closes the clients' connections to it. */
+  async stop(name: string): Promise<void> {
+    const node = this.cluster.node(name);
+    const stopped = node.stop();
+    await this.until(() => !node.running);
+    await stopped;
+    for (const transport of this.#transports) {
+      transport.down.add(name);
+      transport.pipeTo(name).lose('the node has stopped');
+    }
+  }
+
+  /** Starts a stopped node, and resolves once it is ready. */
+  async start(name: string): Promise<void> {
+    const node = this.cluster.node(name);
+    node.start();
+    await this.until(() => node.running);
+    for (const transport of this.#transports) {
+      transport.down.delete(name);
+      transport.incarnations.set(name, this.random.hex64());
+    }
+    await this.until(() => node.isReady);
   }
 
   /** Advances the simulation until `body` has finished. */
