@@ -1,7 +1,7 @@
 /** One cluster node. It admits each request, and then coordinates it or forwards it to a replica of its key. */
 import type { Ballot, Micros } from '../core/register/ballot.js';
 import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
-import { majority, type Level } from '../core/level.js';
+import type { Level } from '../core/level.js';
 import type { MemberStatus } from '../core/members/member-status.js';
 import type { NodeState, NodeStats } from '../core/live/node-stats.js';
 import type { Layout } from '../core/members/rebalance-plan.js';
@@ -18,7 +18,7 @@ import {
   type ScanRequest,
   type ValueReply,
 } from '../core/request.js';
-import { Ring, MEMBERSHIP_KEY } from '../core/ring.js';
+import { Ring } from '../core/ring.js';
 import type { UserListVersion } from '../ports/access.js';
 import type { AdminService } from '../ports/admin.js';
 import type { Caller, Kv } from '../ports/kv.js';
@@ -37,6 +37,8 @@ import { wireMembership, type MembershipComponents } from './membership-wiring.j
 import { readBackupRecords } from './repair/backup-reads.js';
 import { helpsToUnlock, refusalOf, SELF, type NodeClock, type Source } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
+import { Readiness } from './readiness.js';
+import { Shutdown } from './shutdown.js';
 import { RequestRouter } from './request-router.js';
 import { ScanService } from './scan/scan-service.js';
 import { createNodeContext } from './create-node-context.js';
@@ -64,11 +66,10 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #scans: ScanService;
   readonly #context: CoordinatorContext;
   readonly #admission: Admission;
+  readonly #readiness: Readiness;
+  readonly #shutdown: Shutdown;
   readonly #executeInternal: Kv['execute'] = (request, done) => this.#execute(request, done, SELF);
   #users = NO_USER_REGISTRY;
-  #stopped: Promise<void> | undefined;
-  /** Once set, the store may close, so even a timer's internal request is refused. */
-  #isDrained = false;
 
   /** Creates the components in dependency order. Later components subscribe to the events of earlier ones. */
   constructor(options: NodeOptions) {
@@ -112,6 +113,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       execute: this.#executeInternal,
       onVote: () => {
         this.#background.start();
+        this.#readiness.voted();
         options.onVote?.();
       },
       onMembershipChange: () => options.onLayout?.(),
@@ -125,6 +127,8 @@ export class Node implements Kv, NodeClock, RequestOwner {
       policy: () => this.policyState.policy,
       execute: this.#executeInternal,
     });
+    this.#shutdown = new Shutdown(this.#context, this.#admission, () => this.#stopBackground());
+    this.#readiness = new Readiness(this.#context, () => this.#acceptsRequests && this.#users.isKnown);
     this.#context.timed = (write) => this.live.timed(write);
     this.#context.replica.watchedBy(this.#background);
   }
@@ -187,7 +191,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
     if (request.reservation !== undefined || request.isRetry === true) return undefined;
-    return this.#membership.members.votes && !this.#stopping ? this.#localReads.answer(request, caller) : undefined;
+    return this.#acceptsRequests ? this.#localReads.answer(request, caller) : undefined;
   }
 
   /** Requests a membership change. The callback receives the rejection, or undefined once the change is committed. */
@@ -226,14 +230,12 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   /** Whether this node can serve requests: it votes, has loaded the user list and can reach a majority. */
   canServe(): boolean {
-    const nodes = this.#ring.replicasOf(MEMBERSHIP_KEY);
-    const reachable = nodes.filter((id) => id === this.id || this.reaches(id)).length;
-    const isReady = this.#membership.members.votes && this.#users.isKnown && !this.#stopping;
-    return isReady && reachable >= majority(nodes.length);
+    return this.#readiness.canServe;
   }
 
+  /** Whether this node can serve requests, and another node may be stopped. */
   ready(): boolean {
-    return this.canServe();
+    return this.#readiness.state.ready;
   }
 
   /** Whether the peer is a voter that the failure detector considers alive. */
@@ -257,7 +259,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   #state(): NodeState {
     return {
-      ready: this.ready(),
+      ...this.#readiness.state,
       memberStatus: this.memberStatus,
       members: {
         epoch: this.epochs.config,
@@ -300,33 +302,25 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   /** Rejects new requests, then waits for in-flight requests and disk writes to finish. */
   stop(): Promise<void> {
-    this.#stopped ??= this.#drain();
-    return this.#stopped;
+    return this.#shutdown.run();
   }
 
-  async #drain(): Promise<void> {
+  #stopBackground(): void {
     this.#membership.members.stop();
     this.#membership.rebalancer.stop();
     this.#background.stop();
     this.live.stop();
     this.#router.reservations.clear();
-    // A reply can start an internal request, so check again after each wait.
-    while (this.#admission.requests > 0) await this.#admission.nextIdle();
-    this.#isDrained = true;
-    await new Promise<void>((resolve) => {
-      this.#context.replica.whenIdle(resolve);
-    });
-    await this.#context.links.stop();
   }
 
-  get #stopping(): boolean {
-    return this.#stopped !== undefined;
+  get #acceptsRequests(): boolean {
+    return this.#membership.members.votes && !this.#shutdown.hasBegun;
   }
 
   #execute(request: Request, done: (reply: Reply) => void, source: Source): void {
     const { origin, connection } = source;
     const { members } = this.#membership;
-    if (origin === 'self' ? this.#isDrained : this.#stopping) done(refusals.stopping());
+    if (origin === 'self' ? this.#shutdown.isDrained : this.#shutdown.hasBegun) done(refusals.stopping());
     else if (!members.votes) {
       const refusal = refusals.notVoting(members.memberStatus.reason);
       if (origin !== 'client' || isRangeRequest(request)) done(refusal);
@@ -389,7 +383,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   #end(pending: PendingRequest, reply: Reply, done: Done): void {
     this.#admission.release(pending.heldBytes, pending.source.connection);
-    if (reply.kind === 'error' && !this.#stopping) {
+    if (reply.kind === 'error' && !this.#shutdown.hasBegun) {
       const request = retryAfterMove(this.#context, pending, reply.error);
       const later = reply.error.definite ? done : (next: Reply): void => done(refusals.afterMove(next));
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);

@@ -11,8 +11,10 @@ import type { TransactionStatus } from '../members/membership-config.js';
 
 /** A node's current status, and its repair counters since startup. */
 export interface NodeState {
-  /** Whether the node serves requests: it is a voter, reaches a majority of the nodes and is not stopping. */
+  /** Whether the node is a voter, reaches a majority, is not stopping, and has been linked with its running peers. */
   readonly ready: boolean;
+  /** Set while a node that already serves requests waits for those links. */
+  readonly linksReason?: string | undefined;
   readonly memberStatus: MemberStatus;
   readonly members: MemberStats;
   readonly inFlightRequests: number;
