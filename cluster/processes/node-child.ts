@@ -8,7 +8,8 @@ import type { Exit } from './node-exit.js';
 import { openLog } from './node-log.js';
 import type { NodeTopology } from '../../src/core/cluster-file/topology.js';
 
-const ENTRY = fileURLToPath(new URL('../../src/bin/node-process.js', import.meta.url));
+/** The program of this installation that runs a node. */
+export const NODE_PROGRAM = fileURLToPath(new URL('../../src/bin/node-process.js', import.meta.url));
 
 /** Signals used to stop a node. SIGCONT wakes a paused node so that it can handle SIGTERM. */
 export type EndSignal = 'SIGTERM' | 'SIGKILL' | 'SIGCONT';
@@ -31,6 +32,8 @@ export interface NodeChild extends ChildHandle {
 export interface SpawnOptions {
   /** If true, the node exits when this process exits for any reason. Otherwise the node keeps running. */
   readonly withParent: boolean;
+  /** The node's FULCRUM_WIRE_VERSION, or '' for none. Default: that of this process. */
+  readonly wireVersion?: string | undefined;
 }
 
 /**
@@ -42,10 +45,12 @@ export function spawnNode(cluster: ClusterFile, node: NodeTopology, options: Spa
   const folder = folderOf(cluster, node);
   const log = openLog(folder);
   try {
-    const args = [ENTRY, '--config', cluster.file, '--id', node.id];
+    const args = [NODE_PROGRAM, '--config', cluster.file, '--id', node.id];
     if (options.withParent) args.push('--with-parent');
+    const { wireVersion = process.env['FULCRUM_WIRE_VERSION'] } = options;
     const child = spawn(process.execPath, args, {
       detached: true,
+      env: { ...process.env, FULCRUM_WIRE_VERSION: wireVersion },
       stdio: [options.withParent ? 'pipe' : 'ignore', 'ignore', log],
     });
     return Object.assign(childHandle(child), { node, folder });

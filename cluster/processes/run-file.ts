@@ -3,7 +3,7 @@
  * cleanly. A foreground `fulcrum up` keeps up.json next to the cluster file.
  */
 import { readFileSync } from 'node:fs';
-import { mkdir, rm, unlink, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join, dirname } from 'node:path';
 import { writeFileAtomic } from '../../src/adapters/disk/private-files.js';
 import { processStart, processState } from './process-state.js';
@@ -21,6 +21,11 @@ export interface RunFile extends ProcessIdentity {
   readonly incarnation: string;
   readonly address: string;
   readonly http: string;
+}
+
+interface SupervisorFile extends ProcessIdentity {
+  /** The program that the supervisor runs as a node. Absent before 0.4.0. */
+  readonly nodeProgram?: string;
 }
 
 const FILE = 'run.json';
@@ -60,12 +65,9 @@ function running(file: string): ProcessIdentity | undefined {
   }
 }
 
-/** The signal that makes a foreground `fulcrum up` check for requests to restart a node. */
-export const RESTART_SIGNAL = 'SIGUSR2';
-export const RESTART_MARK = 'restart';
-
-export async function writeSupervisorFile(cluster: ClusterFile): Promise<void> {
-  await writeFileAtomic(supervisorFile(cluster), `${JSON.stringify(processIdentity(process.pid))}\n`);
+export async function writeSupervisorFile(cluster: ClusterFile, nodeProgram: string): Promise<void> {
+  const contents: SupervisorFile = { ...processIdentity(process.pid), nodeProgram };
+  await writeFileAtomic(supervisorFile(cluster), `${JSON.stringify(contents)}\n`);
 }
 
 export async function removeSupervisorFile(cluster: ClusterFile): Promise<void> {
@@ -73,28 +75,8 @@ export async function removeSupervisorFile(cluster: ClusterFile): Promise<void> 
 }
 
 /** Returns the foreground `fulcrum up` process that supervises this cluster, if any. */
-export function runningSupervisor(cluster: ClusterFile): ProcessIdentity | undefined {
+export function runningSupervisor(cluster: ClusterFile): SupervisorFile | undefined {
   return running(supervisorFile(cluster));
-}
-
-/** Asks the supervisor to start the node that keeps its data in this folder. */
-export async function requestRestart(supervisor: ProcessIdentity, folder: string): Promise<void> {
-  // A new node has no data folder yet.
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  await writeFile(join(folder, RESTART_MARK), '');
-  process.kill(supervisor.pid, RESTART_SIGNAL);
-}
-
-/** Consumes the node's pending restart request. Returns false if there is none. */
-export async function takeRestartRequest(folder: string): Promise<boolean> {
-  try {
-    // Only one of several concurrent callers can delete the file, so the node is started once.
-    await unlink(join(folder, RESTART_MARK));
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  }
 }
 
 function supervisorFile(cluster: ClusterFile): string {

@@ -1,5 +1,5 @@
 /** Finds a local node's process through its pid file, starts the node, and waits for it to become ready. */
-import { spawnNode } from '../../../cluster/processes/node-child.js';
+import { NODE_PROGRAM, spawnNode } from '../../../cluster/processes/node-child.js';
 import {
   awaitReady,
   progressOf,
@@ -9,7 +9,8 @@ import {
   withLogTail,
   type StartupStage,
 } from '../../../cluster/processes/readiness.js';
-import { runningNode, requestRestart, runningSupervisor, type RunFile } from '../../../cluster/processes/run-file.js';
+import { requestRestart, takeRestartFailure, type RestartRequest } from '../../../cluster/processes/restart-request.js';
+import { runningNode, runningSupervisor, type RunFile } from '../../../cluster/processes/run-file.js';
 import { waitFor } from '../../../cluster/processes/wait.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
@@ -32,21 +33,25 @@ export async function findNode(id: string, options: ClusterOptions): Promise<Fou
 
 /**
  * Starts a node and returns its pid once it reaches the `until` state. If a foreground `fulcrum up` is running, that
- * process spawns the node, so that Ctrl-C stops this node too.
+ * process spawns the node, so that the node ends with it. Either way, the node runs this installation's release and, by
+ * default, gets this process's FULCRUM_WIRE_VERSION.
  */
 export async function startLocalNode(
   cluster: ClusterFile,
   node: NodeTopology,
   until: StartupStage = 'ready',
+  request: RestartRequest = { wireVersion: process.env['FULCRUM_WIRE_VERSION'] ?? '' },
 ): Promise<number> {
   const supervisor = runningSupervisor(cluster);
-  if (supervisor === undefined) {
-    const child = spawnNode(cluster, node, { withParent: false });
+  // An older `up` would ignore the request's content, and one from another folder would start its own release. Both still
+  // stop this node on Ctrl-C.
+  if (supervisor?.nodeProgram !== NODE_PROGRAM) {
+    const child = spawnNode(cluster, node, { ...request, withParent: false });
     const problem = await awaitReady(child, START_TIMEOUT_MS, until, notReadyNotice(node));
     if (problem !== undefined) throw retryableRefusal('UNAVAILABLE', problem.message);
     return child.pid;
   }
-  await requestRestart(supervisor, folderOf(cluster, node));
+  await requestRestart(supervisor, folderOf(cluster, node), request);
   return awaitNode(cluster, node, until);
 }
 
@@ -63,9 +68,12 @@ export async function awaitNode(
   const pid = await waitFor(
     async () => {
       const run = runningNode(folder);
-      if (run === undefined) return undefined;
+      const failure = run === undefined ? await takeRestartFailure(folder) : undefined;
+      if (failure !== undefined) throw retryableRefusal('UNAVAILABLE', failure);
+      // A node has no run file while it opens its store, which takes minutes if it converts the store for a rollback.
       const said = await readinessAt(node.http);
       progress = progressOf(said);
+      if (run === undefined) return undefined;
       onNotReady(said?.reason);
       if (said !== undefined) onProgress?.(said.learnt);
       return said?.pid === run.pid && hasReached(said, until) ? run.pid : undefined;

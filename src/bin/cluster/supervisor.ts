@@ -1,14 +1,13 @@
 /** Supervises the nodes of a foreground `fulcrum up` and shuts them down on a stop signal. */
-import { spawnNode, type NodeChild } from '../../../cluster/processes/node-child.js';
+import { NODE_PROGRAM, spawnNode, type NodeChild } from '../../../cluster/processes/node-child.js';
 import { describeExit, NODE_EXIT, type Exit } from '../../../cluster/processes/node-exit.js';
 import { awaitReady, withLogTail } from '../../../cluster/processes/readiness.js';
 import {
-  runningNode,
-  removeSupervisorFile,
+  reportRestartFailure,
   RESTART_SIGNAL,
   takeRestartRequest,
-  writeSupervisorFile,
-} from '../../../cluster/processes/run-file.js';
+} from '../../../cluster/processes/restart-request.js';
+import { runningNode, removeSupervisorFile, writeSupervisorFile } from '../../../cluster/processes/run-file.js';
 import { killAndWait, stopProcess } from '../../../cluster/processes/signals.js';
 import { folderOf, readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { NodeTopology } from '../../core/cluster-file/topology.js';
@@ -37,6 +36,8 @@ export async function supervise(
 
 class Supervisor {
   readonly #children = new Map<string, NodeChild>();
+  /** The FULCRUM_WIRE_VERSION that was last requested for each node. */
+  readonly #wireVersions = new Map<string, string>();
   readonly #beforeStopping: (() => Promise<void>)[] = [];
   #cluster: ClusterFile | undefined;
   #stopping = false;
@@ -81,7 +82,7 @@ class Supervisor {
     this.#cluster = cluster;
     for (const child of this.#children.values()) this.#watch(child);
     process.on(RESTART_SIGNAL, () => void this.#startRequested());
-    await writeSupervisorFile(cluster);
+    await writeSupervisorFile(cluster, NODE_PROGRAM);
   }
 
   /** Stops every node of the cluster, including nodes started by other processes. */
@@ -133,15 +134,16 @@ class Supervisor {
     const starts: Promise<void>[] = [];
     for (const node of cluster.topology.nodes) {
       const asked = await takeRestartRequest(folderOf(cluster, node));
+      if (asked?.wireVersion !== undefined) this.#wireVersions.set(node.id, asked.wireVersion);
       // Start the nodes concurrently: a node may need its peers to become ready.
-      if (asked && !this.#stopping) starts.push(this.#start(cluster, node));
+      if (asked !== undefined && !this.#stopping) starts.push(this.#start(cluster, node));
     }
     await Promise.all(starts);
   }
 
   async #start(cluster: ClusterFile, node: NodeTopology): Promise<void> {
     const isKnown = this.#children.has(node.id);
-    const child = spawnNode(cluster, node, { withParent: true });
+    const child = spawnNode(cluster, node, { withParent: true, wireVersion: this.#wireVersions.get(node.id) });
     this.#children.set(node.id, child);
     const problem = await awaitReady(child);
     if (this.#stopping) return;
@@ -149,6 +151,8 @@ class Supervisor {
       this.output.note(`${node.id} ${isKnown ? 'is back' : 'has started'} (pid ${child.pid}).`);
     else this.output.note(this.output.noteStyle.bad(problem.message));
     if (child.exit === undefined) this.#watch(child);
+    // Without this report, the requester fails with a timeout instead.
+    else if (problem !== undefined) await reportRestartFailure(child.folder, problem.message).catch(() => undefined);
   }
 }
 

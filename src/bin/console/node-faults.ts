@@ -55,7 +55,8 @@ export function processesOf(cluster: ClusterFile): Processes & Omit<ProcessFault
   const starting = new Map<string, Promise<unknown>>();
   /** Starts a node. Concurrent calls for the same node, such as a heal during a restart, share one start. */
   const start = async (id: string): Promise<void> => {
-    const begun = starting.get(id) ?? startLocalNode(cluster, nodeNamed(cluster.topology, id));
+    // The empty request keeps the wire version at which the node was held.
+    const begun = starting.get(id) ?? startLocalNode(cluster, nodeNamed(cluster.topology, id), 'ready', {});
     starting.set(id, begun);
     await begun.finally(() => starting.delete(id));
   };

@@ -6,6 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { randomPortRange } from '../../../cluster/processes/ports.js';
 import { processState } from '../../../cluster/processes/process-state.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
+import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
 const WAIT_MS = 240_000;
@@ -130,6 +131,34 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     }
   });
 }
+
+test.serial('under a foreground up, a restarted node gets the FULCRUM_WIRE_VERSION of the command', async (t) => {
+  const folder = await workFolder(t);
+  const { up, report } = await upInForeground(t, folder, '--nodes', '1', '--no-console');
+  const restart = (held?: string) =>
+    new RunningCli(folder, ['restart', 'n1'], undefined, { FULCRUM_WIRE_VERSION: held }).finished;
+  const wireVersion = async (): Promise<number> =>
+    (JSON.parse((await cliIn(folder)('members', '--json')).out) as { wireVersion: number }).wireVersion;
+
+  t.regex((await restart('ten')).err, /FULCRUM_WIRE_VERSION must be/);
+  t.false(allGone(report), 'an invalid value stops no node');
+  t.regex((await restart('10')).out, /held at wire version 10/);
+  t.is(await wireVersion(), 10);
+  t.is((await restart()).code, 0);
+  t.is(await wireVersion(), WIRE_VERSION_MAX);
+
+  t.is((await cliIn(folder)('transactions', '--enable', '--yes')).code, 0);
+  t.regex((await restart('10')).err, /n1 ended with exit code 2.*The cluster has transactions/s);
+
+  // Releases before 0.4.0 write this file without `nodeProgram`, and ignore the content of a request.
+  const file = join(folder, '.fulcrum/up.json');
+  const { pid, start } = JSON.parse(await readFile(file, 'utf8')) as { pid: number; start: string };
+  await writeFile(file, JSON.stringify({ pid, start }));
+  const started = JSON.parse((await cliIn(folder)('restart', 'n1', '--json')).out) as { pid: number };
+  up.child.kill('SIGINT');
+  t.is((await up.finished).err.match(/n1 is back/g)?.length, 2, 'the command started the node itself');
+  t.is(processState(started.pid), 'gone');
+});
 
 test.serial('a signal during startup stops the nodes that were already spawned', async (t) => {
   const folder = await workFolder(t);
