@@ -1,8 +1,10 @@
 import { pino } from 'pino';
 import type { Log } from '../../ports/log.js';
-import { chmodSync, copyFileSync, fstatSync, ftruncateSync, statSync, writeSync } from 'node:fs';
+import { chmodSync, copyFileSync, fstatSync, ftruncateSync, statSync } from 'node:fs';
 import { escapeControls } from '../../core/control-characters.js';
 import { LOG_BYTES_MAX } from '../../core/defaults.js';
+import { LineWriter } from './line-writer.js';
+import { standardError } from './standard-streams.js';
 
 const STDERR = 2;
 
@@ -19,17 +21,18 @@ interface LoggerOptions {
   readonly copyTo?: number | undefined;
 }
 
-/** Creates a JSON lines logger. Writes are synchronous, so a crash does not lose the last lines. */
+/** Creates a JSON lines logger. It writes each line at once if it can, so a crash does not lose the last ones. */
 export function createLogger(options: LoggerOptions): Log {
   const { descriptor = STDERR, file } = options;
-  const main = pino.destination({ dest: descriptor, sync: true });
   const copy = options.copyTo === undefined || isSameFile(options.copyTo, descriptor) ? undefined : options.copyTo;
+  const writers = [descriptor === STDERR ? standardError : new LineWriter(descriptor)];
+  if (copy !== undefined) writers.unshift(new LineWriter(copy));
+  for (const writer of writers) writer.fields = options.fields;
   const destination = {
     write: (json: string): void => {
       // JSON leaves C1 and bidirectional controls as they are, and logs are read on terminals.
       const line = escapeControls(json);
-      if (copy !== undefined) writeCopy(copy, line);
-      main.write(line);
+      for (const writer of writers) writer.write(line);
     },
   };
   const logger = pino(
@@ -45,7 +48,7 @@ export function createLogger(options: LoggerOptions): Log {
   const at =
     (level: keyof Log): Log[keyof Log] =>
     (fields, message) => {
-      if (file !== undefined) rotateIfOversized(copy ?? descriptor, file);
+      if (file !== undefined) tryToRotate(copy ?? descriptor, file);
       logger[level](fields, message);
     };
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
@@ -56,11 +59,11 @@ function isSameFile(a: number, b: number): boolean {
   return one.ino === other.ino && one.dev === other.dev;
 }
 
-function writeCopy(descriptor: number, line: string): void {
+function tryToRotate(descriptor: number, file: string): void {
   try {
-    writeSync(descriptor, line);
+    rotateIfOversized(descriptor, file);
   } catch {
-    // If the disk is full, the line still reaches standard error.
+    // The next line tries again.
   }
 }
 
@@ -76,7 +79,8 @@ function rotateIfOversized(descriptor: number, file: string): void {
   try {
     copyFileSync(file, `${file}.1`);
     chmodSync(`${file}.1`, 0o600);
-  } catch {
+  } catch (error) {
+    if (['EMFILE', 'ENFILE'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     // If the disk is full, drop the old lines. Logging must neither crash the node nor fill the disk.
   }
   ftruncateSync(descriptor);

@@ -1,6 +1,7 @@
 /** Renders metrics in the Prometheus text format, including prom-client's default process metrics. */
 import type { Metric, Registry } from 'prom-client';
 import type { HistogramFamily, HistogramSeries, MetricFamily, MetricsPage } from '../../ports/metrics.js';
+import { droppedLines } from './line-writer.js';
 
 /**
  * Creates the Prometheus metrics page. `collect` runs on every scrape and must always return the same metric families.
@@ -18,12 +19,18 @@ export function createMetrics(collect: () => readonly MetricFamily[]): MetricsPa
   };
   return {
     scrape: async () => {
-      families = collect();
+      families = [...collect(), droppedLinesFamily()];
       opening ??= open();
       const registry = await opening;
       return { contentType: registry.contentType, text: await registry.metrics() };
     },
   };
+}
+
+function droppedLinesFamily(): MetricFamily {
+  const help = 'Log lines that were dropped, because their reader was too slow or they could not be written.';
+  const samples = [{ labels: {}, value: droppedLines() }];
+  return { kind: 'counter', name: 'fulcrum_log_lines_dropped_total', help, samples };
 }
 
 interface PromValue {

@@ -14,6 +14,7 @@ import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
 import { listening } from '../cluster/start-failure.js';
 import { example, perform } from '../program.js';
+import { runAsServer } from '../server-process.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output, Style } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
@@ -65,6 +66,7 @@ export function setup(command: Command): void {
 const FOLLOW_PERIOD_MS = 1_000;
 
 async function balance(options: BalanceOptions, output: Output): Promise<void> {
+  runAsServer();
   const { host, port, strategy, drain = L4_DRAIN_MS } = options;
   const backends = await backendsOf(options);
   const isSecured = options.nodes === undefined && (await locateCluster(options)).topology.tls !== undefined;

@@ -9,6 +9,7 @@ import { locateObservedNodes } from '../cluster/observed-nodes.js';
 import { attachedTarget } from '../console/console-target.js';
 import { serveConsole, type RunningConsole } from '../console/start-console.js';
 import { example, perform } from '../program.js';
+import { runAsServer } from '../server-process.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
@@ -29,6 +30,7 @@ export function setup(command: Command): void {
 }
 
 async function runConsole(options: ConsoleOptions, output: Output): Promise<void> {
+  runAsServer();
   const { host, port } = options;
   const observed = await locateObservedNodes(options);
   const { credentials } = observed;

@@ -24,6 +24,7 @@ import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { listening } from '../cluster/start-failure.js';
 import { example, perform } from '../program.js';
+import { runAsServer } from '../server-process.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
@@ -131,6 +132,7 @@ function collectOrigin(text: string, origins: readonly string[] = []): readonly 
 }
 
 async function gateway(options: GatewayOptions, output: Output): Promise<void> {
+  runAsServer();
   const { maxAge, staleWhileRevalidate, staleIfError, cacheSize } = options;
   const fallbackMs = staleIfError === 0 ? 0 : maxAge + staleIfError;
   const ages = { freshMs: maxAge, refreshMs: staleWhileRevalidate, fallbackMs };

@@ -8,6 +8,7 @@ import { clusterFileForJoin } from '../cluster/join-cluster-file.js';
 import { changeMembers } from '../cluster/member-change.js';
 import { runNode } from '../node-process/run-node.js';
 import { example, perform } from '../program.js';
+import { runAsServer } from '../server-process.js';
 import type { Output } from '../terminal/output.js';
 import { memberTable } from './members/members.js';
 import { invalidArgument } from '../../core/errors.js';
@@ -48,6 +49,7 @@ export function setup(command: Command): void {
 }
 
 async function node(options: NodeOptions, output: Output): Promise<void> {
+  runAsServer();
   requireNodePlatform();
   const { config: configFile, join: at, host, zone, id, logLevel, insecure } = options;
   if (at === undefined && zone !== undefined)

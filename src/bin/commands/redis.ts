@@ -12,6 +12,7 @@ import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { listening } from '../cluster/start-failure.js';
 import { example, perform } from '../program.js';
+import { runAsServer } from '../server-process.js';
 import { openRedisEndpoint } from '../redis-endpoint.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
@@ -58,6 +59,7 @@ export function setup(command: Command): void {
 }
 
 async function redis(options: RedisOptions, output: Output): Promise<void> {
+  runAsServer();
   const { level, zone, maxAge: maxAgeMs, host, port, strictTransactions } = options;
   const [located, tls] = [await locateNodes(options), await servedTls(options)];
   const address = formatAddress({ host, port });

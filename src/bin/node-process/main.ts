@@ -4,6 +4,7 @@ import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
 import { createLogger } from '../../adapters/system/logger.js';
 import { messageOf } from '../../core/errors.js';
 import { StartFailure } from '../cluster/start-failure.js';
+import { runAsServer } from '../server-process.js';
 import { runNode } from './run-node.js';
 
 const { values } = parseArgs({
@@ -18,6 +19,7 @@ const { values } = parseArgs({
 void main();
 
 async function main(): Promise<void> {
+  runAsServer();
   try {
     const node = await runNode({ configFile: values.config, id: values.id, withParent: values['with-parent'] });
     process.exit(await node.ended);
