@@ -36,6 +36,7 @@ export const ERROR_CODES = [
  * | LEVEL_NOT_MET | The write was applied on too few replicas. | Do not repeat it; repair replicates it. |
  * | THROTTLED | A client or node rate limit was hit. Definite. | Wait `retryAfterMs`, or raise the limit. |
  * | OVERLOADED | The node or client is shedding load. Definite. | Wait `retryAfterMs`; reduce concurrency. |
+ * | OVERLOADED, not `retryable` | The replicas' disks are full. Definite. | Delete data, or free disk space. |
  * | CIRCUIT_OPEN | Open breakers leave too few replicas. Definite. | Wait `retryAfterMs`, or lower the level. |
  * | CLOCK_SKEW | A clock is over 0.5 s ahead of a replica's. Definite. | Check NTP on the nodes. |
  * | STALE_EPOCH | The policy or membership is changing. Definite. | Retry. |

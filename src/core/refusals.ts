@@ -182,6 +182,16 @@ export function overloaded(what: string): ErrorReply {
   return retryableReply('OVERLOADED', `${what}. Nothing was done; retry after a pause`, { retryAfterMs: 100 });
 }
 
+/** Not retryable, because space rarely returns within a call's timeout. See `isDiskFullError`. */
+export function diskFull(full: readonly string[], required: number, usable: number): ErrorReply {
+  return never(
+    'OVERLOADED',
+    `the disk is full on ${names(full)}: this write needs ${required} replicas with free space, and has ${usable}. ` +
+      'Nothing was written. Reads and deletes still work; delete data, free disk space or add nodes',
+    { required, missing: full },
+  );
+}
+
 /** Sheds a request that would time out behind the large values already in flight. */
 export function tooLate(neededMs: number, timeoutMs: number): ErrorReply {
   return overloaded(

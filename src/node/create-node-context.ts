@@ -4,6 +4,7 @@ import { scaledTimeoutMs } from '../core/limits/scaled-timeout.js';
 import { ReceiptShapes } from '../core/receipt.js';
 import { BallotGenerator } from '../core/register/hlc.js';
 import type { Ring } from '../core/ring.js';
+import { UNLIMITED_SPACE } from '../ports/disk-space.js';
 import type { NodeOptions } from './node-options.js';
 import type { PeerWalPositions } from './peers/peer-wal-positions.js';
 import { PeerLinks } from './peers/peer-links.js';
@@ -17,6 +18,7 @@ import { PrepareQuorums } from './requests/prepare-quorums.js';
 import { RequestBatcher } from './requests/request-batch.js';
 import { CallsInProgress, type CoordinatorContext } from './requests/coordinator-context.js';
 import { UncommittedWrites } from './requests/uncommitted-writes.js';
+import { SpacePolicy } from './replica/space-policy.js';
 import { IntentWaits } from './transaction/intent-waits.js';
 
 export function createNodeContext(
@@ -29,15 +31,20 @@ export function createNodeContext(
   const { self, clock, random, memory } = options;
   const { policyState, floor, membershipConfig } = memory;
   const { addresses } = membershipConfig.layout ?? options.cluster;
-  const links = new PeerLinks({ ...options, self: self.node, heard, addresses });
+  const links = new PeerLinks({ ...options, self: self.node, heard, addresses, isFull: () => space.isFull });
+  const disk = options.diskSpace ?? UNLIMITED_SPACE;
+  const space: SpacePolicy = new SpacePolicy({ self: self.node, disk, ring, clock, links });
+  const replicaOptions = { ...options, floor, space, piggyback: () => peerPositionsEntry(heard) };
   const context: CoordinatorContext = {
     self,
     clock,
     random,
     log: options.log,
-    replica: new Replica({ ...options, floor, piggyback: () => peerPositionsEntry(heard) }),
+    replica: new Replica(replicaOptions),
     ring,
     links,
+    space,
+    inFlightBytes: () => admission.bytes,
     prepareQuorums: new PrepareQuorums(self.node, links, clock),
     queue: new KeyQueue(),
     calls: new CallsInProgress(clock),

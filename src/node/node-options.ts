@@ -4,6 +4,7 @@ import type { ProcessId } from '../core/register/ballot.js';
 import type { Policy, PolicyState } from '../core/policy.js';
 import type { Clock } from '../ports/clock.js';
 import type { OwnerWriteCodec, MetadataCodec, RecordCodec } from '../ports/codecs.js';
+import type { DiskSpace } from '../ports/disk-space.js';
 import type { Log } from '../ports/log.js';
 import type { PeerTransport } from '../ports/peers.js';
 import type { Random } from '../ports/random.js';
@@ -26,6 +27,8 @@ export interface NodeOptions {
   readonly store: LoggedStore;
   /** Reports the disk use of `store`. */
   readonly diskStats?: () => DiskStats;
+  /** The space left for `store`. Default: unlimited. */
+  readonly diskSpace?: DiskSpace | undefined;
   readonly transport: PeerTransport;
   /** The highest wire version that this node uses. Default: the newest. */
   readonly wireVersion?: number | undefined;

@@ -11,6 +11,7 @@ import { KeyReservations } from './requests/key-reservations.js';
 import type { PendingRequest } from './requests/pending-request.js';
 import { readFromWrite } from './requests/read-from-write.js';
 import { WriteRouter } from './requests/write-router.js';
+import { SpaceGate } from './requests/space-gate.js';
 import { TransactionService } from './transaction/transaction-service.js';
 import { isTentative, isTransactional } from '../core/register/operation.js';
 
@@ -36,6 +37,8 @@ export class RequestRouter {
   forwarded = 0;
   readonly #idempotentWrites: IdempotentWriteQueue;
   readonly #writes: WriteRouter;
+  readonly #space: SpaceGate;
+  readonly #start = (pending: PendingRequest): void => this.#routeWithSpace(pending);
 
   constructor(private readonly deps: RequestRouterDeps) {
     const { context, execute } = deps;
@@ -43,9 +46,15 @@ export class RequestRouter {
     this.transactions = new TransactionService(context, execute);
     this.#idempotentWrites = new IdempotentWriteQueue(context, execute);
     this.#writes = new WriteRouter(context, (pending) => this.#coordinateWrite(pending));
+    this.#space = new SpaceGate(context, execute);
   }
 
-  route(admitted: PendingRequest): void {
+  route(pending: PendingRequest): void {
+    if (pending.request.kind === 'get' || this.#space.admits(pending as PendingRequest<MutateRequest>, this.#start))
+      this.#routeWithSpace(pending);
+  }
+
+  #routeWithSpace(admitted: PendingRequest): void {
     const isRead = admitted.request.kind === 'get';
     const pending = isRead ? admitted : this.#writes.allowForDistance(admitted as PendingRequest<MutateRequest>);
     if (this.deps.gate.blocks(pending)) this.#routeOnceEnabled(pending);
@@ -93,6 +102,8 @@ export class RequestRouter {
     const { request, source } = pending;
     const { context, coordinator, onRead } = this.deps;
     if (request.reservation === undefined) {
+      // A replica that new writes bypass falls further and further behind.
+      if (source.origin === 'client' && context.space.isBypassed(request.key)) return this.#forward(pending);
       onRead(pending);
       return coordinator.get(pending);
     }

@@ -1,5 +1,5 @@
 /** The server and client interfaces of the Admin service, independent of the transport. */
-import type { NodeStats, PeerStats, RepairStats } from '../core/live/node-stats.js';
+import type { NodeStats, PeerStats, RepairStats, SpaceStats } from '../core/live/node-stats.js';
 import type { LiveWatcher } from '../core/live/watchers.js';
 import type { Grants } from '../core/permissions.js';
 import type { UserChange } from './access.js';
@@ -147,6 +147,8 @@ export interface NodeReport extends ClusterVersions {
   readonly diskBytes?: number | undefined;
   /** The resident set size of the node's process. */
   readonly memoryBytes?: number | undefined;
+  /** The node's free disk space. Absent on nodes before 0.4.0, and if the file system reports no size. */
+  readonly disk?: SpaceStats | undefined;
 }
 
 /** A progress report of a policy change. The final one has the phase `done` or `refused`. */

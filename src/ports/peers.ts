@@ -70,6 +70,8 @@ export interface Heartbeat {
   readonly kind: 'heartbeat';
   /** The sender's monotonic time, echoed in the reply to measure the round trip. */
   readonly sentMs: number;
+  /** Set while the sender's disk is full. */
+  readonly isFull?: true;
 }
 
 export type ReplyFrame =

@@ -3,6 +3,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskStats } from '../../core/live/node-stats.js';
 import type { Log } from '../../ports/log.js';
+import type { FreeSpace } from './free-space.js';
 import type { CompactionListener } from './level-compactor.js';
 
 const PERIOD_MS = 5_000;
@@ -16,11 +17,12 @@ export class DiskMonitor implements CompactionListener {
   constructor(
     private readonly folder: string,
     private readonly log: Log,
+    private readonly space?: Pick<FreeSpace, 'stats'>,
   ) {}
 
   /** The sizes are those of the last periodic measurement, so reading them does no I/O. */
   get stats(): DiskStats {
-    return this.#stats;
+    return { ...this.#stats, ...(this.space && { space: this.space.stats }) };
   }
 
   /** Measures the folders now, and then periodically until {@link stop}. */

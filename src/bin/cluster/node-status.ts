@@ -31,6 +31,7 @@ export interface ProcessStatus {
   readonly policy?: NodeReadiness['stand'] | undefined;
   /** The Admin service does not report `mended`. */
   readonly repair?: (Omit<NodeReadiness['repair'], 'mended'> & { readonly mended?: number }) | undefined;
+  readonly disk?: NodeReadiness['disk'];
   readonly zones?: NodeReadiness['zones'];
   readonly transactions?: NodeReadiness['transactions'];
 }
@@ -77,6 +78,7 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
     peers,
     policy,
     repair,
+    disk: readiness.disk,
     zones,
     transactions,
   };

@@ -36,6 +36,7 @@ function statusOf({ id, address, report, problem }: NodeStatus, http = ''): Proc
     })),
     policy: { ...policyStatusFromReport(report), settlingProgress },
     repair: { hints, treesComplete, keysScanned, comparing: comparing || null, progress, conflicts },
+    disk: report.disk,
     zones: members.zones && zoneStatuses(members, available),
     transactions: members.transactions || undefined,
   };

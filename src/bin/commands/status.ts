@@ -7,6 +7,7 @@ import { latestPolicyStatus } from '../cluster/cluster-report.js';
 import { locateCluster, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
 import { nodeStatus, type ClusterStatus, type ProcessStatus } from '../cluster/node-status.js';
 import { example, perform } from '../program.js';
+import { diskLines } from '../terminal/disk-lines.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output, Style } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
@@ -59,6 +60,7 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
     `${output.style.bold(name)}  ${policyText(policy, settled, agreement.policyDiffers, output.style)}, ${replicas} replicas of each key`,
     table(nodes, output.style),
     ...disagreementLines(agreement).map((line) => output.style.warning(line)),
+    ...diskLines(nodes, output.style),
     ...zoneLines(zones, output.style),
     ...(transactions === 'enabled' || transactions === 'disabled' ? [TRANSACTION_LINES[transactions]] : []),
   );

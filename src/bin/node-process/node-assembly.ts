@@ -4,9 +4,7 @@ import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
 import { readDamageMarker, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
-import { DiskMonitor } from '../../adapters/disk/disk-monitor.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
-import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
 import type { WalStore } from '../../node/log/wal-store.js';
@@ -17,7 +15,7 @@ import { recordCodec } from '../../adapters/disk/record-codec.js';
 import { replicationCodec } from '../../adapters/wire/replication-codec.js';
 import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
-import { defaultCacheBytes, memoryScale, defaultWriteBufferBytes } from '../../adapters/system/machine-memory.js';
+import { defaultCacheBytes, memoryScale } from '../../adapters/system/machine-memory.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import type { Ballot, ProcessId } from '../../core/register/ballot.js';
 import { COUNTERFACTUAL_SHARE } from '../../core/defaults.js';
@@ -43,6 +41,7 @@ import type { Tls } from '../../ports/tls.js';
 import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
 import { checkWireVersionFor, localNodeVersion, valueFilesAt } from './node-version.js';
+import { NodeDisk } from './node-disk.js';
 import { openNodeStore, type NodeStoreOptions } from './node-store.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
@@ -98,7 +97,7 @@ export class NodeAssembly {
   readonly #undo: Step[] = [];
   /** Log of recent key changes, streamed to clients that watch keys. */
   readonly #changes: ChangeLog;
-  readonly #disk: DiskMonitor;
+  readonly #disk: NodeDisk;
   readonly #startup: StartupReporter;
   readonly #memoryScale = memoryScale();
   #stopping = false;
@@ -116,8 +115,8 @@ export class NodeAssembly {
     this.#options = options;
     this.#platform = createPlatform(self.node, topology.chaos === true);
     this.#changes = new ChangeLog(self, systemClock);
-    this.#disk = new DiskMonitor(options.folder, options.log);
     this.#startup = new StartupReporter(systemClock, options.log);
+    this.#disk = new NodeDisk(options.folder, options.log, this.#platform.measureSpace, this.#startup);
     this.#identity = { cluster: topology.name, node: self.node, pid: process.pid, incarnation: self.incarnation };
   }
 
@@ -131,10 +130,16 @@ export class NodeAssembly {
     }
   }
 
+  /** Makes a start or a write that waits for disk space fail, so that the process can end. */
+  stopWaitingForSpace(): void {
+    void this.#disk.stop();
+  }
+
   /** Stops accepting requests, finishes those in flight and closes all components. */
   async stop(): Promise<void> {
     this.#stopping = true;
     this.#runningLinks = undefined;
+    await this.#disk.stop();
     for (let step = this.#undo.pop(); step !== undefined; step = this.#undo.pop()) await step();
   }
 
@@ -180,7 +185,7 @@ export class NodeAssembly {
     this.#undo.push(() => node.stop());
     this.#undo.push(publishHealth(node, grpc));
     const real = { address: grpc.address, http: `${hostOf(nodeNamed(topology, self.node).http)}:${http.port}` };
-    await writeRunFile(folder, { node: self.node, incarnation: self.incarnation, ...real });
+    await this.#disk.withSpace(() => writeRunFile(folder, { node: self.node, incarnation: self.incarnation, ...real }));
     this.#undo.push(() => removeRunFile(folder));
     this.#reportStatus(http, node, kv, users);
     return real;
@@ -188,25 +193,21 @@ export class NodeAssembly {
 
   async #openStore(): Promise<LoggedStore> {
     const { self, topology, folder, log } = this.#options;
-    const dataFolder = await opened(openDataFolder({ folder, cluster: topology.name, node: self.node }));
+    const owner = { folder, cluster: topology.name, node: self.node };
+    const dataFolder = await opened(this.#disk.withSpace(() => openDataFolder(owner)));
     const valueFiles = valueFilesAt(() => this.#runningLinks?.versions.commonWireVersion);
-    const system = { clock: systemClock, random: systemRandom, valueFiles, compaction: { listener: this.#disk } };
-    const tuning = {
-      cacheBytes: Math.floor(BLOCK_CACHE_BYTES * this.#memoryScale),
-      writeBufferBytes: defaultWriteBufferBytes(),
-      onVerified: (done: number, total: number) => this.#startup.verified(done, total),
-    };
+    const system = { clock: systemClock, random: systemRandom, valueFiles, ...this.#disk.storeOptions() };
     const isOnlyCopy = Math.min(topology.replicas, topology.nodes.length) === 1;
     const wal = { frames: replayOf(replicationCodec), took: this.#changes.took, onFatal: this.#options.onFatal };
-    const options = { ...system, ...wal, tuning, folder, log, isOnlyCopy };
+    const options = { ...system, ...wal, folder, log, isOnlyCopy };
     const damage = topology.nodes.length === 1 ? undefined : await readDamageMarker(folder);
-    const opening = damage === undefined ? openNodeStore(options) : Promise.reject(damagedBefore(damage));
+    const open = (): Promise<WalStore> => this.#disk.withSpace(() => openNodeStore(options));
+    const opening = damage === undefined ? open() : Promise.reject(damagedBefore(damage));
     const real = await opened(opening.catch((error: unknown) => this.#replaceCorruptStore(options, error)));
     this.#isIntact = dataFolder.isOriginal && real.isIntact;
     const store = this.#platform.store(real);
     this.#undo.push(() => store.close());
-    await this.#disk.start();
-    this.#undo.push(() => this.#disk.stop());
+    await this.#disk.start(real);
     this.#stamper = new FolderStamper(dataFolder, systemClock, log);
     this.#undo.push(() => this.#stamper?.stop());
     return store;
@@ -261,7 +262,8 @@ export class NodeAssembly {
       clock: this.#platform.clock,
       random: systemRandom,
       store,
-      diskStats: () => this.#disk.stats,
+      diskStats: () => this.#disk.monitor.stats,
+      diskSpace: this.#disk.space,
       cacheBytesMax: defaultCacheBytes(),
       memoryScale: this.#memoryScale,
       transport: links,

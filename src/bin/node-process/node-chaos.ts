@@ -1,5 +1,6 @@
 /** Provides a node's clock and store, wrapped for fault injection if the node runs in chaos mode. */
 import { FaultyStore } from '../../adapters/disk/faulty-store.js';
+import { measureSpace, type MeasureSpace } from '../../adapters/disk/free-space.js';
 import { SkewedClock } from '../../adapters/system/skewed-clock.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { CachedClock } from '../../ports/cached-clock.js';
@@ -13,6 +14,8 @@ export interface NodePlatform {
   readonly clock: Clock;
   /** Wraps the store for disk fault injection in chaos mode. Call it only once. */
   store(real: LoggedStore): LoggedStore;
+  /** The node's only source of its free disk space. */
+  readonly measureSpace: MeasureSpace;
   /** The fault injection controls, or undefined outside chaos mode. */
   readonly chaos: NodeChaos | undefined;
 }
@@ -20,12 +23,13 @@ export interface NodePlatform {
 export function createPlatform(node: string, forChaos: boolean): NodePlatform {
   // Invalidate the cached time in a microtask, because setImmediate could cost an extra event loop iteration.
   const cachedClock = new CachedClock(systemClock, (invalidate) => void RESOLVED.then(invalidate));
-  if (!forChaos) return { clock: cachedClock, store: (real) => real, chaos: undefined };
+  if (!forChaos) return { clock: cachedClock, store: (real) => real, measureSpace, chaos: undefined };
   const clock = new SkewedClock(cachedClock);
   let disk: FaultyStore | undefined;
   return {
     clock,
     store: (real) => (disk = new FaultyStore(real, systemClock)),
+    measureSpace,
     chaos: {
       state: () => ({
         node,

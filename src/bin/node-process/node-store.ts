@@ -1,12 +1,14 @@
 /** Opens a node's storage: a write-ahead log (WAL) in front of LevelDB. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { FreeSpace } from '../../adapters/disk/free-space.js';
 import type { CompactionOptions } from '../../adapters/disk/level-compactor.js';
 import type { LevelTuning } from '../../adapters/disk/level-database.js';
 import { openProvisionalStore, type LevelStoreOptions } from '../../adapters/disk/level-store.js';
 import { exists } from '../../adapters/disk/private-files.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
+import { storeWaitingForSpace, walWaitingForSpace } from '../../adapters/disk/space-waits.js';
 import { openFailure, TruncatedLog } from '../../adapters/disk/store-failures.js';
 import {
   METADATA_ENTRIES_MAX,
@@ -28,6 +30,8 @@ export interface NodeStoreOptions extends Pick<
   readonly folder: string;
   /** Enables background compaction of the LevelDB store. */
   readonly compaction?: CompactionOptions | undefined;
+  /** Makes writes wait for disk space instead of failing. */
+  readonly space?: FreeSpace | undefined;
   readonly tuning?: LevelTuning | undefined;
   readonly valueFiles?: LevelStoreOptions['valueFiles'];
   /** Whether no other node has this node's keys. A truncated WAL then needs an operator's decision. */
@@ -48,6 +52,7 @@ const WAL_WARNINGS = {
 export async function openNodeStore({
   folder,
   compaction,
+  space,
   tuning,
   valueFiles,
   isOnlyCopy = false,
@@ -65,9 +70,11 @@ export async function openNodeStore({
   const confirm: WalStoreOptions['confirm'] = (end, done) => void confirmStore(end).then(() => done(null), done);
   let files: WalDisk | undefined;
   try {
-    const disk = (files = await openLogFiles(logFolder));
+    files = await openLogFiles(logFolder);
+    const disk = space === undefined ? files : walWaitingForSpace(files, space);
+    const backing = space === undefined ? store : storeWaitingForSpace(store, space, storeFolder);
     return await new Promise((resolve, reject) => {
-      openWalStore({ ...options, store, disk, codec: recordCodec, confirm }, (opened) => {
+      openWalStore({ ...options, store: backing, disk, codec: recordCodec, confirm }, (opened) => {
         if (opened instanceof Error) reject(opened);
         else resolve(opened);
       });

@@ -93,17 +93,13 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     });
   const incarnation = systemRandom.hex64();
   let assembly = assemble(incarnation);
-  const stopSignal = waitForStopSignal((signal) => {
-    log.warn({ signal }, 'Received a second signal; exiting immediately');
-    process.exit(NODE_EXIT.crashed);
-  });
-  const orphaned = options.withParent === true ? endWithParent() : new Promise<never>(() => undefined);
+  const stopRequest = requestToStop(log, options).finally(() => assembly.stopWaitingForSpace());
   const { address, http } = await assembly.start();
   log.info({ address, http, incarnation, release: packageVersion() }, 'The node listens');
   for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);
   const closeRedis = openNodeRedisEndpoint(cluster, node, () => assembly.pipes, tls, log);
   fitToMemory(log);
-  const ended = Promise.race([stopSignal, orphaned, removed]).then(async (reason) => {
+  const ended = Promise.race([stopRequest, removed]).then(async (reason) => {
     log.info({ reason }, 'The node is stopping');
     await closeRedis();
     await assembly.stop();
@@ -111,6 +107,15 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     return exitCode;
   });
   return { id: node.id, address, http, ended };
+}
+
+/** Resolves with the reason once a signal or the end of the parent process asks the node to stop. */
+function requestToStop(log: Log, { withParent }: RunNodeOptions): Promise<string> {
+  const stopSignal = waitForStopSignal((signal) => {
+    log.warn({ signal }, 'Received a second signal; exiting immediately');
+    process.exit(NODE_EXIT.crashed);
+  });
+  return Promise.race(withParent === true ? [stopSignal, endWithParent()] : [stopSignal]);
 }
 
 function logOf(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['logLevel']): Log {

@@ -1,4 +1,5 @@
 /** A node's status and counters: the single source for Admin.Status, /readyz, /metrics and live samples. */
+import type { DiskLevel } from '../disk-space.js';
 import type { ErrorCode } from '../errors.js';
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';
@@ -98,6 +99,19 @@ export interface DiskStats {
   readonly compactions: number;
   readonly compactionFailures: number;
   readonly reclaimedBytes: number;
+  /** Undefined if the file system reports no size. */
+  readonly space?: SpaceStats | undefined;
+}
+
+/** The space left on the file system of a node's data folder. */
+export interface SpaceStats {
+  /** `low` is a warning. At `full` and `critical`, the node refuses writes that add data. */
+  readonly level: DiskLevel;
+  /** Includes the node's reserve file, and excludes logged writes that the store has yet to receive. */
+  readonly freeBytes: number;
+  readonly capacityBytes: number;
+  /** The disk is full once less than this is free. */
+  readonly reserveBytes: number;
 }
 
 /** Upper bounds of the latency buckets in seconds; one more bucket holds everything above. */

@@ -1,4 +1,5 @@
 /** Converts errors to HTTP problem details (RFC 9457), including the fields of FulcrumError. */
+import { isDiskFullError } from '../../core/disk-space.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import { TooLarge, UnsupportedCoding, type GatewayResponse } from './exchange.js';
 
@@ -27,6 +28,8 @@ const STATUSES: Readonly<Record<ErrorCode, number>> = {
   OUTCOME_UNKNOWN: 504,
 };
 
+const INSUFFICIENT_STORAGE = 507;
+
 /** Minimum Retry-After of 429 and 503 responses. */
 const RETRY_AFTER_SECONDS = 1;
 
@@ -43,7 +46,7 @@ export function problemOf(error: unknown): GatewayResponse {
   if (!(error instanceof FulcrumError)) {
     return problem(500, 'Internal gateway error. See the gateway log.', { code: 'FAILED', definite: false });
   }
-  const status = STATUSES[error.code];
+  const status = isDiskFullError(error) ? INSUFFICIENT_STORAGE : STATUSES[error.code];
   const { message, ...details } = error.toJSON();
   const isUnknown = error.code === 'UNAUTHENTICATED';
   if (isUnknown) return problem(status, message, details, AUTH_CHALLENGE);

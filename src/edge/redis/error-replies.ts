@@ -1,4 +1,5 @@
 /** Converts Fulcrum errors to Redis errors: a prefix that clients recognize, followed by the message. */
+import { isDiskFullError } from '../../core/disk-space.js';
 import { FulcrumError, messageOf, type ErrorCode } from '../../core/errors.js';
 import { ErrorReply } from './resp/reply.js';
 
@@ -25,5 +26,7 @@ export const NO_AUTH = new ErrorReply(
 export function replyFailure(error: unknown): ErrorReply {
   if (error instanceof ErrorReply) return error;
   if (!(error instanceof FulcrumError)) return new ErrorReply(`ERR ${messageOf(error)}`);
+  // Redis refuses writes with this prefix when it has no room for them, and still allows reads and deletes.
+  if (isDiskFullError(error)) return new ErrorReply(`OOM ${error.message}`);
   return new ErrorReply(`${WORDS[error.code] ?? error.code} ${error.message}`);
 }

@@ -1,7 +1,7 @@
 /** Builds the response body of /readyz. */
 import { majority } from '../../core/level.js';
 import type { MemberPhase, MemberStatus } from '../../core/members/member-status.js';
-import type { NodeState, PeerStats, RepairStats } from '../../core/live/node-stats.js';
+import type { NodeState, NodeStats, PeerStats, RepairStats, SpaceStats } from '../../core/live/node-stats.js';
 import { zoneStatuses, type ZoneStatus } from '../../core/members/zone-survival.js';
 
 export interface NodeReadiness extends NodeIdentity {
@@ -21,6 +21,8 @@ export interface NodeReadiness extends NodeIdentity {
   readonly transactions?: NodeState['members']['transactions'];
   readonly stand: NodeState['policyState'];
   readonly repair: RepairReadiness;
+  /** Absent on nodes before 0.4.0, and if the file system reports no size. */
+  readonly disk?: SpaceStats | undefined;
 }
 
 /** Status of anti-entropy and hinted handoff. */
@@ -44,7 +46,7 @@ export interface NodeIdentity {
 /** Builds the readiness report. `refusals` maps each peer that rejects this node to its reason. */
 export function readinessOf(
   identity: NodeIdentity,
-  { ready, memberStatus, members, peers, policyState, repair }: NodeState,
+  { ready, memberStatus, members, peers, policyState, repair, disk }: NodeState & Pick<NodeStats, 'disk'>,
   stopping: boolean,
   refusals: ReadonlyMap<string, string>,
 ): NodeReadiness {
@@ -69,6 +71,7 @@ export function readinessOf(
     })),
     ...(members.layout.zones && { zones: zoneStatuses(members.layout, available) }),
     ...(members.transactions && { transactions: members.transactions }),
+    ...(disk?.space && { disk: disk.space }),
     stand: policyState,
     repair: { hints, treesComplete, keysScanned, comparing, progress, mended, conflicts },
   };

@@ -80,6 +80,10 @@ export class WalStore implements LoggedStore {
     return !this.#deps.log.wasTorn;
   }
 
+  get unflushedBytes(): number {
+    return this.#deps.log.unflushedBytes;
+  }
+
   get position(): number {
     return this.#deps.log.durable;
   }

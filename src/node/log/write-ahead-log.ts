@@ -1,10 +1,13 @@
 /** The segment files of the write-ahead log (WAL). A segment is reused once a checkpoint covers all its entries. */
+import { SEGMENT_BYTES_MIN } from '../../core/disk-space.js';
 import { violated, type OnFatal } from '../../core/invariants.js';
 import { entriesIn, isTorn, isTruncated, sealEntry, contiguousEntriesAfter } from '../../core/log/entry.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 
 /** Segment size. An entry may extend past it; the next entry then starts another segment. */
 export const SEGMENT_BYTES = 32 * 1024 * 1024;
+/** How far a segment's file extends beyond its last entry. */
+const PREALLOCATED_BYTES_MAX = 2 * 1024 * 1024;
 /** Number of full segments that triggers a checkpoint. The same number may be filled while the checkpoint runs. */
 const FULL_SEGMENTS = 2;
 const SEGMENTS_MAX = FULL_SEGMENTS * 2;
@@ -13,6 +16,8 @@ interface FullSegment {
   readonly segment: Segment;
   /** Position of the segment's last entry, or 0 if the segment is empty. */
   readonly last: number;
+  /** The end offset of that entry. */
+  readonly bytes: number;
 }
 
 /** The WAL position up to which all changes are in the backing store. */
@@ -93,13 +98,16 @@ export class WriteAheadLog {
     const newest = found.at(-1);
     const { last = 0, end = 0 } = newest ?? {};
     // Look for a partially written entry. If the newest segment is full, the next entry could have gone to the start of
-    // any other segment, so check those too.
+    // any other segment, so check those too. The last process may have used smaller segments, on a smaller disk.
+    const mayBeFull = (other: Uint8Array): boolean =>
+      end >= segmentBytes ||
+      (end >= SEGMENT_BYTES_MIN && other.length > 0 && other.length <= end + PREALLOCATED_BYTES_MAX);
     const wasTorn = found.some((one) =>
       one === newest
         ? isTorn(one.bytes, end, id, last + 1, disk.checksum)
-        : end >= segmentBytes && isTorn(one.bytes, 0, id, last + 1, disk.checksum),
+        : mayBeFull(one.bytes) && isTorn(one.bytes, 0, id, last + 1, disk.checksum),
     );
-    const held = found.map(({ segment, last }) => ({ segment, last }));
+    const held = found.map(({ segment, last, end: bytes }) => ({ segment, last, bytes }));
     const wasTruncated = newest !== undefined && isTruncated(newest.bytes, end, id, last + 1);
     const ending = wasTruncated ? 'truncated' : wasTorn ? 'torn' : 'intact';
     const log = new WriteAheadLog(options, id, held, end, ending);
@@ -122,6 +130,11 @@ export class WriteAheadLog {
     return this.#durable > this.#released;
   }
 
+  /** The size of the segments that hold entries after the last checkpoint. */
+  get unflushedBytes(): number {
+    return this.isAhead ? this.#full.reduce((sum, { bytes }) => sum + bytes, this.#at) : 0;
+  }
+
   get isLong(): boolean {
     return this.#full.length >= FULL_SEGMENTS;
   }
@@ -141,7 +154,7 @@ export class WriteAheadLog {
       violated(this.#onFatal, 'wal-appends-in-sequence', { position, appended: this.#appended });
     this.#appended = position;
     if (this.#at >= this.#segmentBytes) {
-      this.#full.push({ segment: this.#current, last: this.#durable });
+      this.#full.push({ segment: this.#current, last: this.#durable, bytes: this.#at });
       this.#current = this.#free.pop() ?? this.#disk.add();
       this.#at = 0;
     }

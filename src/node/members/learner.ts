@@ -5,7 +5,8 @@
  * (docs/protocol.md rules 2d, 18c, 18d and 18h).
  */
 import { ANTI_ENTROPY_KEYS, ANTI_ENTROPY_CONCURRENCY, LINK_QUEUE_BYTES_MAX } from '../../core/defaults.js';
-import { NO_BALLOT } from '../../core/register/ballot.js';
+import { NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
 import {
   isWellFormedRecord,
   mergeForCatchUp,
@@ -74,6 +75,10 @@ const SETTLED_KEPT_MAX = 500_000;
 /** The fraction of a task's progress that its range stream accounts for. */
 const STREAM_WEIGHT = 0.9;
 
+/** A task that lacked disk space fetches the same records again, so it pauses for this multiple of its duration. */
+const FULL_PAUSE_FACTOR = 4;
+const FULL_PAUSE_MIN_MS = 2_000;
+
 export class Learner {
   /** Number of records fetched from peers since startup. */
   learnt = 0;
@@ -98,6 +103,10 @@ export class Learner {
    * fetched again from other peers: any difference is a newer write, and a frequently written key would always differ.
    */
   #settled = { epoch: 0, keys: new Set<string>() };
+
+  /** Whether the last task left out a record for lack of disk space. */
+  #lacksSpace = false;
+  #pausedUntilMs = 0;
 
   constructor(deps: LearnerDeps) {
     this.#deps = deps;
@@ -132,6 +141,18 @@ export class Learner {
 
   /** Runs a synchronization task. `done` receives true if every key was synchronized. */
   learn(task: SyncTask, done: (isComplete: boolean) => void): void {
+    const { clock, space } = this.#deps.context;
+    const beganMs = clock.monotonicMs();
+    if (this.#lacksSpace && space.isFull && beganMs < this.#pausedUntilMs) return done(false);
+    this.#lacksSpace = false;
+    this.#run(task, (isComplete) => {
+      const nowMs = clock.monotonicMs();
+      this.#pausedUntilMs = nowMs + Math.max(FULL_PAUSE_MIN_MS, FULL_PAUSE_FACTOR * (nowMs - beganMs));
+      done(isComplete);
+    });
+  }
+
+  #run(task: SyncTask, done: (isComplete: boolean) => void): void {
     this.#isRepeatPass = false;
     this.#stream = this.#comparison = undefined;
     this.#taskEpoch = this.#deps.epoch();
@@ -172,7 +193,8 @@ export class Learner {
   #streamMissing(task: SyncTask, groups: readonly string[], done: (isComplete: boolean) => void): void {
     const { peer } = task;
     const { context, ring } = this.#deps;
-    if (!context.links.supports(peer, 'rangeStreams')) return done(true);
+    // The comparison that follows decides whether a full node lacks anything.
+    if (!context.links.supports(peer, 'rangeStreams') || context.space.isFull) return done(true);
     this.forgetEarlier();
     const streams = this.#streams;
     const run = (stream: RangeStream): void => {
@@ -180,7 +202,7 @@ export class Learner {
       const others = groups.filter((group) => !stream.groups.includes(group));
       stream.run(
         peer,
-        (record, stored) => this.#store(record.key, record, this.#copyRule(task, record.key), stored),
+        (record, stored) => this.#store(task, record.key, record, this.#copyRule(task, record.key), stored),
         (isComplete) => (isComplete ? this.#streamMissing(task, others, done) : done(false)),
       );
     };
@@ -207,11 +229,28 @@ export class Learner {
     };
   }
 
-  #store(key: string, record: TransferredRecord, rule: MergeRule, done: () => void): void {
+  /** `done` receives false if the disk has no space for the record. */
+  #store(
+    task: SyncTask,
+    key: string,
+    record: TransferredRecord,
+    rule: MergeRule,
+    done: (isStored: boolean) => void,
+  ): void {
+    const { replica, space } = this.#deps.context;
     this.learnt += 1;
     this.#bytes += record.state?.size ?? 0;
+    let fits = true;
+    const merge = (before: ReplicaRecord, floor: Ballot): ReplicaRecord => {
+      const after = rule(before, record, floor);
+      fits = space[task.until === 'copied' ? 'mayCopy' : 'mayLearn'](key, before.state, after.state);
+      if (fits) return after;
+      this.learnt -= 1;
+      this.#lacksSpace = true;
+      return before;
+    };
     const cause = rule === mergeForCatchUp ? 'vote' : 'learn';
-    this.#deps.context.replica.learn(cause, key, (before, floor) => rule(before, record, floor), done);
+    replica.learn(cause, key, merge, () => done(fits));
   }
 
   #learnOnce(task: SyncTask, done: (isComplete: boolean) => void): void {
@@ -316,9 +355,10 @@ export class Learner {
     const settled = until === 'settled';
     requestFromPeer(context, peer, { kind: 'record', key, settled }, 'record', (reply) => {
       if (reply === undefined || !isWellFormedRecord(reply)) return done(false);
-      const taken = (): void => done(true);
-      if (until !== 'copied') return this.#store(key, reply, settled ? mergeForLearner : mergeForCatchUp, taken);
-      this.#store(key, reply, this.#copyRule(task, key), () => throttle.received(transferBytes(key, reply), taken));
+      if (until !== 'copied') return this.#store(task, key, reply, settled ? mergeForLearner : mergeForCatchUp, done);
+      this.#store(task, key, reply, this.#copyRule(task, key), (isStored) =>
+        throttle.received(transferBytes(key, reply), () => done(isStored)),
+      );
     });
   }
 }

@@ -118,7 +118,7 @@ export class RangeStream {
 
   #fetch(peer: string, done: (page: Page | undefined) => void): void {
     const { context, throttle } = this.deps;
-    if (this.#after === null) return done(undefined);
+    if (this.#after === null || context.space.isFull) return done(undefined);
     const request = { kind: 'stream', groups: this.groups, after: this.#after, ...this.#size } as const;
     throttle.run(() => {
       const sentMs = context.clock.monotonicMs();

@@ -43,6 +43,8 @@ interface PeerLinksOptions {
   readonly heard: PeerWalPositions;
   readonly clock: Clock;
   readonly log: Log;
+  /** Returns whether this node's disk is full, which heartbeats report. */
+  readonly isFull?: () => boolean;
 }
 
 /** A link that is open but silent for this long is dropped and dialled again. */
@@ -110,6 +112,19 @@ export class PeerLinks implements LinkReceiver {
   /** Whether the link to the peer uses a wire version that has the feature. */
   supports(id: string, feature: WireFeature): boolean {
     return supportsFeature(feature, this.#options.transport.wireVersion(id));
+  }
+
+  /** Whether the peer is reachable and has reported a full disk. */
+  isFull(id: string): boolean {
+    return this.#peers.get(id)?.isFull === true && this.reachable(id);
+  }
+
+  /** Sends a heartbeat to each connected peer. */
+  announce(): void {
+    const { clock, transport, isFull } = this.#options;
+    const ids = [...this.#peers.keys()].filter((id) => this.isUp(id));
+    const space = isFull?.() === true && { isFull: true as const };
+    if (ids.length > 0) transport.send(ids, { kind: 'heartbeat', sentMs: clock.monotonicMs(), ...space });
   }
 
   isVoter(id: string): boolean {
@@ -286,7 +301,9 @@ export class PeerLinks implements LinkReceiver {
   ): void {
     if (!this.#options.heard.isPresent(from)) return;
     this.#options.heard.heard(from, position, frame.kind === 'heartbeat' ? NO_EPOCH : frame.epochs.config);
+    const peer = this.#peers.get(from.node);
     if (frame.kind !== 'heartbeat') this.#isQuiet = false;
+    else if (peer !== undefined) peer.isFull = frame.isFull === true;
     answerFrame(this.#service, this.#options.clock, from.node, frame, respond);
   }
 
@@ -326,8 +343,7 @@ export class PeerLinks implements LinkReceiver {
     const nowMs = clock.monotonicMs();
     this.#awake.tick(nowMs);
     const up = Array.from(this.#peers.values()).filter((peer) => peer.linkUp);
-    const ids = up.map(({ id }) => id);
-    if (ids.length > 0) transport.send(ids, { kind: 'heartbeat', sentMs: nowMs });
+    this.announce();
     for (const peer of up) {
       if (nowMs - Math.max(peer.lastHeardMs, peer.resetAtMs) < RESET_AFTER_MS) continue;
       this.#options.log.warn(

@@ -17,6 +17,8 @@ export interface Peer {
    * voter.
    */
   coldUntilMs: number;
+  /** Whether the peer's last heartbeat reported a full disk. */
+  isFull: boolean;
   lastHeardMs: number;
   resetAtMs: number;
 }
@@ -29,6 +31,7 @@ export function newPeer(id: string, nowMs: number): Peer {
     linkUp: false,
     end: undefined,
     votes: false,
+    isFull: false,
     coldUntilMs: -Infinity,
     lastHeardMs: -Infinity,
     resetAtMs: -Infinity,

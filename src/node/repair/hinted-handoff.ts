@@ -42,9 +42,10 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
     this.#sweep();
   }
 
-  /** Stores a hint. `done` receives true once it is durable, or false if the target's size limit is exceeded. */
+  /** Stores a hint. `done` receives true once it is durable, or false if it does not fit. */
   keep(target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
-    const { clock, replica } = this.deps.context;
+    const { clock, replica, space } = this.deps.context;
+    if (space.isFull) return done(false);
     const storedAtMs = Math.floor(clock.physicalMicros() / 1_000);
     const bytes = this.deps.codec.packHint({ target, key, ballot, state, storedAtMs });
     switch (this.#index.add(target, { key, ballot, bytes: bytes.length, storedAtMs })) {
@@ -83,7 +84,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
 
   #step(target: string, batchBytes: number): void {
     const { clock, links, replica } = this.deps.context;
-    if (this.isStopped || !links.reachable(target)) {
+    if (this.isStopped || !links.reachable(target) || links.isFull(target)) {
       this.#draining.delete(target);
       return;
     }

@@ -11,6 +11,7 @@ import type { Ring } from '../../core/ring.js';
 import type { State } from '../../core/register/state.js';
 import { requestFromPeer, requestFromReplica } from './peer-request.js';
 import type { PeerAnswer } from '../peers/pending-replies.js';
+import { holdsData, isClusterMetadata } from '../replica/space-policy.js';
 import { SlowPath } from '../requests/slow-path.js';
 import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
 
@@ -33,6 +34,7 @@ export class KeyRepair {
         done(true);
         return;
       }
+      if (holdsData(state) && this.context.space.isFullAt(peer) && !isClusterMetadata(key)) return done(false);
       const message = repairAccept(this.context.clock, key, accepted, state);
       requestFromReplica(this.context, peer, message, (reply) => {
         if (reply?.kind === 'accepted') this.counts.pushed += 1;
@@ -59,6 +61,8 @@ export class KeyRepair {
 
   /** Fetches a peer's record. `done` receives true if this node ends up with that record or a newer one. */
   pull(peer: string, key: string, done: (isRepaired: boolean) => void): void {
+    // The peer still pushes its tombstones to a full node.
+    if (this.context.space.isFull) return done(false);
     const message = { kind: 'read', key, known: NO_BALLOT } as const;
     requestFromReplica(this.context, peer, message, (reply) => {
       if (reply?.kind === 'found' && reply.state !== null)

@@ -18,6 +18,7 @@ import { isRecentBallot } from '../../core/register/write-order.js';
 import type { OwnerWriteCodec, OwnerWrites, PackedOwnerWrites } from '../../ports/codecs.js';
 import type { FrameReplay, StoreChange } from '../../ports/store.js';
 import type { CachedRecord } from '../records/record-table.js';
+import type { SpacePolicy } from './space-policy.js';
 import { newRecord, type GroupCommit, type NewRecord } from './group-commit.js';
 import type { RecordLoader } from './record-loader.js';
 import type { RecordStep } from './record-watcher.js';
@@ -28,6 +29,8 @@ interface OwnerPathDeps {
   readonly registers: RecordLoader;
   readonly commit: GroupCommit;
   readonly ownerWriteCodec: OwnerWriteCodec;
+  /** Without it, the disk is never full. */
+  readonly space?: Pick<SpacePolicy, 'mayAccept'> | undefined;
   /** Stops the node if replacing the record would violate an invariant. */
   readonly assertVote: (key: string, before: ReplicaRecord, after: ReplicaRecord) => void;
   /** Called synchronously with each updated record. */
@@ -54,7 +57,8 @@ export class OwnerPath {
     if (entry === undefined || ownerBallot(entry.record, terms) === undefined) return undefined;
     const { accepted: parent } = entry.record;
     const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context);
-    if (ownerWriteApplied === undefined) return undefined;
+    if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
+      return undefined;
     const { record, outcome } = ownerWriteApplied;
     const needsRecentBallot = terms.ordersByTime === true && writesValue(outcome);
     if (needsRecentBallot && !isRecentBallot(parent, terms.operation, context.now)) return undefined;
@@ -169,7 +173,13 @@ export class OwnerPath {
     const { key, parent, operation } = message;
     if (!sameBallot(entry.record.accepted, parent)) return undefined;
     const ownerWriteApplied = applyOwnerWrite(entry.record, operation, context);
-    return ownerWriteApplied && this.#replace(key, entry.record, ownerWriteApplied.record, from, operation);
+    if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
+      return undefined;
+    return this.#replace(key, entry.record, ownerWriteApplied.record, from, operation);
+  }
+
+  #hasSpace(key: string, before: ReplicaRecord, after: ReplicaRecord): boolean {
+    return this.deps.space?.mayAccept(key, before.state, after.state!) ?? true;
   }
 
   #replace(key: string, before: ReplicaRecord, after: ReplicaRecord, from: string, operation: Operation): NewRecord {

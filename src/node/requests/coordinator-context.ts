@@ -15,6 +15,7 @@ import type { Random } from '../../ports/random.js';
 import { type ReplySink, UNREACHABLE } from '../peers/pending-replies.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import type { Replica } from '../replica/replica.js';
+import type { SpacePolicy } from '../replica/space-policy.js';
 import type { KeyQueue } from './key-queue.js';
 import type { PendingRequest } from './pending-request.js';
 import type { PrepareQuorums } from './prepare-quorums.js';
@@ -30,6 +31,9 @@ export interface CoordinatorContext {
   readonly replica: Replica;
   readonly ring: Ring;
   readonly links: PeerLinks;
+  readonly space: SpacePolicy;
+  /** Returns the size of the requests that this node has admitted and not answered yet. */
+  readonly inFlightBytes: () => number;
   readonly prepareQuorums: PrepareQuorums;
   readonly queue: KeyQueue;
   readonly mint: BallotGenerator;

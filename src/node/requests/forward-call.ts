@@ -22,7 +22,11 @@ export class ForwardCall implements ReplySink, Ticking {
   start(): void {
     const { links, calls } = this.#context;
     const { replicas, level, request } = this.#pending;
-    const target = replicas.find((id) => links.reachable(id) && canForwardTo(this.#context, id, request));
+    const isUsable = (id: string): boolean => links.reachable(id) && canForwardTo(this.#context, id, request);
+    // A replica with a full disk may lack recent writes.
+    const isPlainRead = request.kind === 'get' && request.reservation === undefined;
+    const withSpace = isPlainRead ? replicas.find((id) => isUsable(id) && !links.isFull(id)) : undefined;
+    const target = withSpace ?? replicas.find(isUsable);
     if (target !== undefined) {
       this.#target = target;
       calls.begins(this);

@@ -45,6 +45,7 @@ export class LocalReadFastPath {
     if (!admission.hasCapacityFor(sizeOf(request), caller?.connection)) return undefined;
     const replicas = context.ring.replicasOf(request.key);
     if (!replicas.includes(context.self.node) || unreachableOf(context, replicas) !== 0) return undefined;
+    if (context.space.isBypassed(request.key)) return undefined;
     const record = context.replica.cachedDurable(request);
     if (record === undefined) return undefined;
     const { accepted, state } = record;

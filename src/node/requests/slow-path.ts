@@ -21,7 +21,7 @@ import { Proposer } from '../../core/register/proposer.js';
 import type { ProposerOptions, Step } from '../../core/register/proposer-step.js';
 import { BackdatedTimes, expectsWrite } from '../../core/register/write-order.js';
 import type { Timer } from '../../ports/clock.js';
-import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
+import { UNREACHABLE, type PeerAnswer, type ReplySink } from '../peers/pending-replies.js';
 import type { QueuedCall } from './key-queue.js';
 import { MajorityPrepare } from './majority-prepare.js';
 import type { SampledWrite } from './sampled-write.js';
@@ -112,7 +112,9 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     if (reply.kind === 'forwarded' || reply.kind === 'repaired') return;
     const { firstWrites } = this.#context;
     if (reply.kind === 'promised') firstWrites.peerFloor = Math.max(firstWrites.peerFloor, reply.floor.time);
-    this.#perform(this.proposer.onReply(token, from, reply, this.#context.links.now()));
+    // A replica with a full disk would refuse another round too.
+    const isFull = reply.kind === 'refused' && reply.code === 'OVERLOADED';
+    this.#perform(this.proposer.onReply(token, from, isFull ? UNREACHABLE : reply, this.#context.links.now()));
   }
 
   tick(nowMs: number): void {

@@ -141,6 +141,7 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
     settlingProgress: policyState.settlingProgress,
     keys: stats.keys,
     diskBytes: stats.disk && stats.disk.storeBytes + stats.disk.walBytes,
+    disk: stats.disk?.space,
     memoryBytes: memoryUsage.rss(),
     peers,
     repair,

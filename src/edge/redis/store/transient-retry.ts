@@ -1,5 +1,6 @@
 /** Retries transient errors on behalf of Redis clients, which do not retry error replies. */
 import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
+import { isDiskFullError } from '../../../core/disk-space.js';
 import { FulcrumError, type ErrorCode } from '../../../core/errors.js';
 import type { Clock } from '../../../ports/clock.js';
 
@@ -28,5 +29,6 @@ async function again<T>(clock: Clock, call: () => Promise<T>, first: unknown): P
 
 function waitAfter(error: unknown): number | undefined {
   if (!(error instanceof FulcrumError) || !error.definite || !TRANSIENT_CODES.includes(error.code)) return undefined;
+  if (isDiskFullError(error)) return undefined;
   return Math.max(1, error.retryAfterMs ?? RETRY_DELAY_MS);
 }

@@ -1,0 +1,91 @@
+/** Makes the write-ahead log and its checkpoints wait for disk space instead of failing. */
+import type { Store, StoreBatch } from '../../ports/store.js';
+import type { Segment, WalDisk } from '../../ports/wal-disk.js';
+import type { FreeSpace } from './free-space.js';
+import { innermostMessage, writeFailure } from './store-failures.js';
+
+/** A segment file grows in steps of this size. */
+const SEGMENT_STEP_BYTES = 1024 * 1024;
+/** Covers a record's ballots, its pointer and its entry in the expiry index. */
+const RECORD_OVERHEAD_BYTES = 256;
+
+/** Repeats an append that found the disk full. It writes the same bytes to the same place, so it can do no harm. */
+export function walWaitingForSpace(disk: WalDisk, space: FreeSpace): WalDisk {
+  const waiting = (segment: Segment): Segment => ({
+    read: () => segment.read(),
+    write: (at, bytes, done) => {
+      const attempt = (failures: number): void =>
+        segment.write(at, bytes, (error) => {
+          if (error === null) space.logged(bytes.length);
+          if (error === null || !isDiskFull(error)) return done(error);
+          void roomAfterFailure(space, bytes.length + SEGMENT_STEP_BYTES, failures).then((hasRoom) =>
+            hasRoom ? attempt(failures + 1) : done(error),
+          );
+        });
+      attempt(0);
+    },
+  });
+  return { ...disk, segments: disk.segments.map(waiting), add: () => waiting(disk.add()) };
+}
+
+/** A quota or a lack of inodes fails writes although bytes are free, so repeated failures are spaced out. */
+async function roomAfterFailure(space: FreeSpace, bytes: number, failures: number): Promise<boolean> {
+  if (failures > 0) {
+    await space.makeRoom(Infinity);
+    if (!(await space.pause())) return false;
+  }
+  return space.waitFor(bytes);
+}
+
+/**
+ * Starts a write only if it fits, because LevelDB rejects all writes after a failed one. The wait is outside the store's
+ * queue, so garbage collection goes on. Writes must not overlap.
+ */
+export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: string): Store {
+  const noSpace = (): Error => writeFailure(folder, new Error('no space left on device'));
+  return {
+    read: (...asked) => store.read(...asked),
+    range: (...asked) => store.range(...asked),
+    scan: (...asked) => store.scan(...asked),
+    metadata: (...asked) => store.metadata(...asked),
+    expiring: (...asked) => store.expiring(...asked),
+    close: () => store.close(),
+    write: (batch, done) =>
+      void space.waitFor(bytesOf(batch)).then((fits) => (fits ? store.write(batch, done) : done(noSpace()))),
+    // This call may not be delayed, or it could remove the entry of a later write. The sweeper repeats a skipped one.
+    forgetExpiries: (expiries, done) => {
+      if (space.isExhausted) setImmediate(done, null);
+      else store.forgetExpiries(expiries, done);
+    },
+  };
+}
+
+function isDiskFull(error: unknown): boolean {
+  return /no space left on device|disk quota exceeded/i.test(innermostMessage(error));
+}
+
+function bytesOf({ records, metadata }: StoreBatch): number {
+  let bytes = 0;
+  for (const { key, record } of records) bytes += 3 * key.length + (record?.state?.size ?? 0) + RECORD_OVERHEAD_BYTES;
+  for (const entry of metadata) bytes += entry.name.length + (entry.bytes?.length ?? 0);
+  return bytes;
+}
+
+/** Repeats `open` while it fails on a full disk, each time after more space has become free. */
+export async function openWhenSpace<T>(space: FreeSpace, open: () => Promise<T>, onWait: () => void): Promise<T> {
+  await space.makeRoom(SEGMENT_STEP_BYTES);
+  for (let failures = 0; ; failures += 1) {
+    try {
+      return await open();
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      const before = await space.makeRoom(0);
+      const after = await space.makeRoom(Infinity);
+      if (after > before && failures === 0) continue;
+      // With this much free, the limit is a quota or the number of files, whose end cannot be observed.
+      if (space.level === 'ok') throw error;
+      onWait();
+      if (!(await space.waitFor(after + SEGMENT_STEP_BYTES))) throw error;
+    }
+  }
+}

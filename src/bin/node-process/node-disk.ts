@@ -1,0 +1,60 @@
+/** Fits a node's storage to its disk, and watches the disk's use and free space. */
+import { DiskMonitor } from '../../adapters/disk/disk-monitor.js';
+import { fileSizesFor } from '../../adapters/disk/file-sizes.js';
+import { FreeSpace, type MeasureSpace } from '../../adapters/disk/free-space.js';
+import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
+import { openWhenSpace } from '../../adapters/disk/space-waits.js';
+import { defaultWriteBufferBytes, memoryScale } from '../../adapters/system/machine-memory.js';
+import type { WalStore } from '../../node/log/wal-store.js';
+import type { Log } from '../../ports/log.js';
+import type { NodeStoreOptions } from './node-store.js';
+import type { StartupReporter } from './startup-reporter.js';
+
+export class NodeDisk {
+  readonly space: FreeSpace;
+  readonly monitor: DiskMonitor;
+
+  constructor(
+    folder: string,
+    log: Log,
+    measure: MeasureSpace,
+    private readonly startup: StartupReporter,
+  ) {
+    this.space = new FreeSpace({ folder, log, measure });
+    this.monitor = new DiskMonitor(folder, log, this.space);
+  }
+
+  /** Runs a step of the startup, and waits for space if the step finds the disk full. */
+  withSpace<T>(step: () => Promise<T>): Promise<T> {
+    return openWhenSpace(this.space, step, () => this.startup.reached({ step: 'waiting for free disk space' }));
+  }
+
+  /** Returns the store's options that depend on the machine. The disk has been measured once {@link withSpace} ran. */
+  storeOptions(): Pick<NodeStoreOptions, 'space' | 'segmentBytes' | 'tuning' | 'compaction'> {
+    const { space } = this;
+    const { segmentBytes, writeBufferBytesMax } = fileSizesFor(space.stats?.capacityBytes);
+    return {
+      space,
+      segmentBytes,
+      tuning: {
+        cacheBytes: Math.floor(BLOCK_CACHE_BYTES * memoryScale()),
+        writeBufferBytes: Math.min(defaultWriteBufferBytes(), writeBufferBytesMax),
+        onVerified: (done, total) => this.startup.verified(done, total),
+      },
+      compaction: { listener: this.monitor },
+    };
+  }
+
+  async start(store: WalStore): Promise<void> {
+    await this.monitor.start();
+    this.space.start({
+      unflushedBytes: () => store.unflushedBytes,
+      storedBytes: () => this.monitor.stats.storeBytes + this.monitor.stats.walBytes,
+    });
+  }
+
+  stop(): Promise<void> {
+    this.monitor.stop();
+    return this.space.stop();
+  }
+}

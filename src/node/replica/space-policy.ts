@@ -1,0 +1,120 @@
+/**
+ * Decides what this node's replica still stores when its disk is full (docs/protocol.md rule 29). To the protocol, a
+ * refusal is the same as a lost message.
+ */
+import { isFull, REPLACEMENT_BYTES_MAX } from '../../core/disk-space.js';
+import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency-record.js';
+import { majority } from '../../core/level.js';
+import { pendingBytes } from '../../core/register/intent.js';
+import type { State } from '../../core/register/state.js';
+import { sameVersion } from '../../core/register/version.js';
+import type { Ring } from '../../core/ring.js';
+import type { Clock } from '../../ports/clock.js';
+import type { DiskSpace } from '../../ports/disk-space.js';
+import type { PeerLinks } from '../peers/peer-links.js';
+
+interface SpacePolicyDeps {
+  readonly self: string;
+  readonly disk: DiskSpace;
+  readonly ring: Ring;
+  readonly clock: Clock;
+  readonly links: Pick<PeerLinks, 'reachable' | 'isUp' | 'isVoter' | 'isFull' | 'announce'>;
+}
+
+/** Replicas fill at the same rate. Each waits this long for news of the others before it leaves a write to them. */
+const ANNOUNCE_MS = 250;
+/** What a `critical` replica still takes, so that writes that were in flight can be completed by read repair. */
+const CRITICAL_ALLOWANCE_BYTES = 2 * 1024 * 1024;
+
+export class SpacePolicy {
+  #fullSinceMs: number | undefined;
+  #takenWhileCritical = 0;
+
+  constructor(private readonly deps: SpacePolicyDeps) {}
+
+  /** Whether this node's disk is full. Tells the peers at once if that has changed. */
+  get isFull(): boolean {
+    const { disk, clock, links } = this.deps;
+    const isNow = isFull(disk.level);
+    if (isNow !== (this.#fullSinceMs !== undefined)) {
+      this.#fullSinceMs = isNow ? clock.monotonicMs() : undefined;
+      this.#takenWhileCritical = 0;
+      links.announce();
+    }
+    return isNow;
+  }
+
+  get headroomBytes(): number {
+    return this.deps.disk.headroomBytes;
+  }
+
+  /** Whether this node or a reachable peer has a full disk. */
+  isFullAt(node: string): boolean {
+    return node === this.deps.self ? this.isFull : this.deps.links.isFull(node);
+  }
+
+  /** Whether this node is full, and the key's other replicas form a majority that has space. */
+  isBypassed(key: string): boolean {
+    if (!this.isFull) return false;
+    const { self, disk, clock, ring, links } = this.deps;
+    if (disk.level === 'full' && clock.monotonicMs() < this.#fullSinceMs! + ANNOUNCE_MS) return false;
+    const replicas = ring.replicasOf(key);
+    const others = replicas.filter((id) => id !== self && links.reachable(id) && !links.isFull(id));
+    return others.length >= majority(replicas.length);
+  }
+
+  /** Whether the replica may record a promise. A promise creates the key's record, or writes it again. */
+  mayPromise(key: string, before: State | null): boolean {
+    if (!this.isBypassed(key) || isClusterMetadata(key) || this.#isMembershipChanging) return true;
+    return before !== null && this.deps.disk.level === 'full';
+  }
+
+  /** Whether the replica may vote for a new state. */
+  mayAccept(key: string, before: State | null, after: State): boolean {
+    if (!this.isFull || isClusterMetadata(key)) return true;
+    if (!this.isBypassed(key)) return this.mayLearn(key, before, after);
+    // Tombstone collection needs the tombstone on every replica, even on one that never had the value.
+    if (before === null && !holdsData(after)) return this.deps.disk.level === 'full';
+    return !addsData(before, after);
+  }
+
+  /** Whether the replica may use its reserve for a state that it cannot leave to the other replicas. */
+  mayLearn(key: string, before: State | null, after: State | null): boolean {
+    if (!this.isFull || this.deps.disk.level === 'full') return true;
+    if (after === null || isReserved(key) || !addsData(before, after)) return true;
+    if (this.#takenWhileCritical >= CRITICAL_ALLOWANCE_BYTES) return false;
+    this.#takenWhileCritical += key.length + after.size;
+    return true;
+  }
+
+  /** Whether the replica may store a state of a bulk copy, which never uses the reserve. */
+  mayCopy(key: string, before: State | null, after: State | null): boolean {
+    return !this.isFull || after === null || isClusterMetadata(key) || !addsData(before, after);
+  }
+
+  /** A learner needs each of its sources to take part in a round on the key. */
+  get #isMembershipChanging(): boolean {
+    const { ring, links } = this.deps;
+    return ring.isMoving || ring.nodes.some((id) => links.isUp(id) && !links.isVoter(id));
+  }
+}
+
+export function holdsData(state: State): boolean {
+  return state.hasValue || dataBytes(state) > 0;
+}
+
+function addsData(before: State | null, after: State): boolean {
+  if (!holdsData(after)) return false;
+  if (before === null || !holdsData(before) || dataBytes(after) > dataBytes(before)) return true;
+  const isOverwrite = before.intent === null && !sameVersion(before.version, after.version);
+  return isOverwrite && after.valueLength > REPLACEMENT_BYTES_MAX;
+}
+
+function dataBytes({ valueLength, intent }: State): number {
+  return valueLength + (intent === null ? 0 : pendingBytes(intent));
+}
+
+/** The membership, the users and the transaction slots, whose number of keys is fixed. */
+export function isClusterMetadata(key: string): boolean {
+  return isReserved(key) && !isIdempotencyRecordKey(key);
+}
