@@ -121,7 +121,25 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} is at or near its request limit.'
-          description: The node sheds load with OVERLOADED, which is definite; clients back off.
+          description: The node sheds load with OVERLOADED, which is definite; clients back off. Writes that a full disk refuses count too.
+
+      - alert: FulcrumDiskLow
+        expr: fulcrum_disk_low > fulcrum_disk_full or predict_linear(fulcrum_disk_free_bytes[1h], 4 * 3600) < fulcrum_disk_reserve_bytes unless fulcrum_disk_full == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is nearly full, or will be full within four hours.'
+          description: Delete data, enlarge the disk or add nodes. The replicas of a key usually fill at the same time.
+
+      - alert: FulcrumDiskFull
+        expr: fulcrum_disk_full == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is full.'
+          description: The node refuses writes that add data. Reads and deletes continue, and writes resume once space is free.
 
       - alert: FulcrumCompactionFails
         expr: increase(fulcrum_compactions_total{outcome="failed"}[10m]) > 0
