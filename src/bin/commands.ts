@@ -59,6 +59,11 @@ export const COMMANDS: readonly ListedCommand[] = [
     ],
     ['restore [options] <folder>', 'create a new cluster from a backup', () => import('./commands/bulk/restore.js')],
     [
+      'salvage [options] <folders...>',
+      'back up what is readable in damaged nodes',
+      () => import('./commands/bulk/salvage.js'),
+    ],
+    [
       'import [options] <file>',
       'load keys and values from JSON, CSV or etcd',
       () => import('./commands/bulk/import.js'),

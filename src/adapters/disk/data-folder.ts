@@ -21,7 +21,7 @@ import {
   writeFileAtomic,
 } from './private-files.js';
 import { createStampFile, hasStampFiles, removeOldStampFiles, stampFileTime } from './stamp-files.js';
-import { DAMAGED_FOLDER_ADVICE, openFailure } from './store-failures.js';
+import { openFailure } from './store-failures.js';
 
 interface DataFolderOptions {
   /** Path of the data folder. It is created if missing, and only the owning user may access its content. */
@@ -52,6 +52,7 @@ interface IdentityFile {
 
 const IDENTITY_FILE = 'identity.json';
 const DAMAGE_FILE = 'damaged.txt';
+export const ASIDE_PREFIX = 'damaged-';
 const DATA_PARTS = ['store', 'log'];
 
 export interface DataFolder {
@@ -119,7 +120,7 @@ export async function readDamageMarker(folder: string): Promise<string | undefin
 
 /** Moves the damaged data into a new `damaged-<time>` subfolder and returns its path. */
 export async function setAside(folder: string): Promise<string> {
-  const aside = join(folder, `damaged-${new Date().toISOString().replaceAll(/[:.]/g, '-')}`);
+  const aside = join(folder, `${ASIDE_PREFIX}${new Date().toISOString().replaceAll(/[:.]/g, '-')}`);
   await mkdir(aside, { mode: PRIVATE_FOLDER });
   for (const part of [...DATA_PARTS, DAMAGE_FILE]) {
     await rename(join(folder, part), join(aside, part)).catch((error: unknown) => {
@@ -128,6 +129,13 @@ export async function setAside(folder: string): Promise<string> {
   }
   await syncFolder(folder);
   return aside;
+}
+
+/** Returns the owner of a data folder, or undefined if its identity file is missing or damaged. */
+export async function ownerOf(folder: string): Promise<Pick<Identity, 'cluster' | 'node'> | undefined> {
+  const found = parseIdentity((await readIfExists(join(folder, IDENTITY_FILE)))?.toString() ?? '');
+  if (found?.fingerprint === undefined) return found;
+  return found.fingerprint === hashOf([found.cluster, found.node]) ? found : undefined;
 }
 
 async function readIdentity(file: string): Promise<IdentityFile | undefined> {
@@ -225,6 +233,6 @@ function wrongFolder(folder: string, found: Identity, wanted: Identity): Fulcrum
 function unreadable(folder: string): FulcrumError {
   return invalidArgument(
     `The data folder ${folder} is damaged: its ${IDENTITY_FILE} does not identify a node. ` +
-      `Nothing was changed. ${DAMAGED_FOLDER_ADVICE}.`,
+      `Nothing was changed. If the folder belongs to this node, delete ${IDENTITY_FILE} and start the node again.`,
   );
 }

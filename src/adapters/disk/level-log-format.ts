@@ -25,11 +25,17 @@ export function sequencesOf(log: Uint8Array): { readonly first: number; readonly
   let first: number | undefined;
   let last = 0;
   for (const record of recordsOf(log)) {
-    const sequence = Number(record.readBigUint64LE());
-    first ??= sequence;
-    last = sequence + record.readUint32LE(COUNT_AT) - 1;
+    const sequences = sequencesIn(record);
+    first ??= sequences.first;
+    last = sequences.last;
   }
   return first === undefined ? undefined : { first, last };
+}
+
+/** Returns the sequence numbers of a log record's first and last change. */
+export function sequencesIn(record: Buffer): { readonly first: number; readonly last: number } {
+  const first = Number(record.readBigUint64LE());
+  return { first, last: first + record.readUint32LE(COUNT_AT) - 1 };
 }
 
 /** Yields the changes of a log record. A deletion has no value. */
@@ -62,17 +68,29 @@ export function lostAt(log: Uint8Array): number | undefined {
 
 /** Yields the records of a LevelDB log or manifest (same format), stopping at the first damaged one. */
 export function* recordsOf(log: Uint8Array): Generator<Buffer> {
-  let fragments: Uint8Array[] = [];
+  for (const record of recordsPastDamage(log)) {
+    if (typeof record === 'number') return;
+    yield record;
+  }
+}
+
+/** Yields every intact record, and between them the offset of each damaged or incomplete fragment. */
+export function* recordsPastDamage(log: Uint8Array): Generator<Buffer | number> {
+  let fragments: Uint8Array[] | undefined;
   for (let block = 0; block < log.length; block += BLOCK_BYTES) {
     const end = Math.min(block + BLOCK_BYTES, log.length);
-    for (let at = block; end - at >= HEAD_BYTES; at += HEAD_BYTES + lengthAt(log, at)) {
-      const kind = kindAt(log, at, end);
-      if (kind === undefined) return;
+    // After damage, this follows the length field and does not search, because a stored value could imitate a fragment.
+    for (let at = block; at < end && block + BLOCK_BYTES - at >= HEAD_BYTES; at += HEAD_BYTES + lengthAt(log, at)) {
+      const kind = end - at < HEAD_BYTES ? undefined : kindAt(log, at, end);
       if (kind === FULL || kind === FIRST) fragments = [];
-      fragments.push(log.subarray(at + HEAD_BYTES, at + HEAD_BYTES + lengthAt(log, at)));
-      if (kind === FULL || kind === LAST) yield Buffer.concat(fragments);
+      if (kind === undefined) yield at;
+      else fragments?.push(log.subarray(at + HEAD_BYTES, at + HEAD_BYTES + lengthAt(log, at)));
+      const isLast = kind === FULL || kind === LAST;
+      if (isLast && fragments !== undefined) yield Buffer.concat(fragments);
+      if (isLast || kind === undefined) fragments = undefined;
     }
   }
+  if (fragments !== undefined) yield log.length;
 }
 
 /** Returns the type of the fragment at `at`, or undefined if no intact fragment starts there. */
@@ -94,6 +112,9 @@ export function checksumAt(file: Uint8Array, at: number): number {
 
 /** Computes LevelDB's masked CRC-32C. */
 export function checksumOf(bytes: Uint8Array): number {
-  const checksum = crc32c(bytes);
+  return maskChecksum(crc32c(bytes));
+}
+
+export function maskChecksum(checksum: number): number {
   return (((checksum >>> 15) | (checksum << 17)) + MASK_DELTA) >>> 0;
 }

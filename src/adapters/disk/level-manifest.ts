@@ -19,9 +19,16 @@ const COMPACTED_UP_TO = 5;
 const TABLE_DELETED = 6;
 const TABLE_ADDED = 7;
 
+export interface ListedTable {
+  readonly level: number;
+  /** LevelDB's internal keys, which end with a sequence number. */
+  readonly smallest: Buffer;
+  readonly largest: Buffer;
+}
+
 export interface LevelManifest {
-  /** The numbers of the live tables. Other table files may be partial leftovers of a crash. */
-  readonly tables: ReadonlySet<number>;
+  /** The live tables by number. Other table files may be partial leftovers of a crash. */
+  readonly tables: ReadonlyMap<number, ListedTable>;
   /** Logs with a lower number are obsolete, because the tables hold their writes. */
   readonly logNumber: number;
   /** The sequence number of the newest change when the manifest was last written. The logs may hold later ones. */
@@ -32,31 +39,30 @@ export async function readManifest(folder: string): Promise<LevelManifest> {
   const root = await readFile(join(folder, CURRENT), 'utf8');
   const manifest = /^MANIFEST-\d+\n$/.test(root) ? await readIfExists(join(folder, root.trimEnd())) : undefined;
   if (manifest === undefined) throw new Error('corruption: the file CURRENT does not point to an existing manifest');
-  return parseManifest(manifest);
+  return parseManifest(recordsOf(manifest));
 }
 
 export function fileName(number: number, ending: 'log' | 'ldb'): string {
   return `${String(number).padStart(6, '0')}.${ending}`;
 }
 
-function parseManifest(bytes: Uint8Array): LevelManifest {
-  const manifest = { tables: new Set<number>(), logNumber: 0, lastSequence: 0 };
-  for (const record of recordsOf(bytes))
+export function parseManifest(records: Iterable<Buffer>): LevelManifest {
+  const manifest = { tables: new Map<number, ListedTable>(), logNumber: 0, lastSequence: 0 };
+  for (const record of records)
     for (const edit = protobuf.Reader.create(record); edit.pos < edit.len;) {
       const tag = edit.uint32();
       if (tag === COMPARATOR) edit.bytes();
       else if (tag === LOG_NUMBER) manifest.logNumber = edit.uint32();
       else if (tag === LAST_SEQUENCE) manifest.lastSequence = Number(edit.uint64());
-      else edit.skip();
-      // For the following three manifest tags, the varint skipped above is the LevelDB compaction level.
-      if (tag === COMPACTED_UP_TO) edit.bytes();
-      else if (tag === TABLE_DELETED) manifest.tables.delete(edit.uint32());
+      // The following three tags start with the LevelDB compaction level.
+      else if (tag === COMPACTED_UP_TO) edit.skip().bytes();
+      else if (tag === TABLE_DELETED) manifest.tables.delete(edit.skip().uint32());
       else if (tag === TABLE_ADDED) {
-        manifest.tables.add(edit.uint32());
-        // Skip the table's size, smallest key and largest key.
-        edit.skip().bytes();
-        edit.bytes();
-      }
+        const [level, number] = [edit.uint32(), edit.uint32()];
+        // Skip the table's size.
+        const [smallest, largest] = [edit.skip().bytes() as Buffer, edit.bytes() as Buffer];
+        manifest.tables.set(number, { level, smallest, largest });
+      } else edit.skip();
     }
   return manifest;
 }

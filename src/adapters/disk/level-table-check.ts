@@ -15,8 +15,8 @@ import { readAhead } from './read-ahead.js';
 const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** Block trailer: compression type (1 byte) and checksum (4). */
-const TRAILER_BYTES = 5;
-const SNAPPY = 1;
+export const TRAILER_BYTES = 5;
+export const SNAPPY = 1;
 
 /** Reads every live table in `folder` and throws if one is corrupt or missing. */
 export async function checkTables(
@@ -24,7 +24,7 @@ export async function checkTables(
   { tables }: LevelManifest,
   onProgress?: (done: number, total: number) => void,
 ): Promise<void> {
-  const files = Array.from(tables, (number) => fileName(number, 'ldb'));
+  const files = Array.from(tables.keys(), (number) => fileName(number, 'ldb'));
   let done = 0;
   onProgress?.(done, files.length);
   for await (const table of readAhead(files.map((file) => join(folder, file)))) {
@@ -36,8 +36,8 @@ export async function checkTables(
 }
 
 function isIntact(table: Buffer): boolean {
-  if (table.length < FOOTER_BYTES || !table.subarray(-MAGIC.length).equals(MAGIC)) return false;
-  const footer = protobuf.Reader.create(table.subarray(-FOOTER_BYTES));
+  const footer = footerOf(table);
+  if (footer === undefined) return false;
   // The metaindex block (filters) and the data index block.
   const indexes = [blockAt(table, footer), blockAt(table, footer)];
   return indexes.every(
@@ -45,10 +45,16 @@ function isIntact(table: Buffer): boolean {
   );
 }
 
+/** Returns a reader of the footer's two block handles, or undefined if the table does not end with a footer. */
+export function footerOf(table: Buffer): protobuf.Reader | undefined {
+  if (table.length < FOOTER_BYTES || !table.subarray(-MAGIC.length).equals(MAGIC)) return undefined;
+  return protobuf.Reader.create(table.subarray(-FOOTER_BYTES));
+}
+
 /**
  * Reads a block handle and returns the block followed by its compression byte, or undefined if the block is corrupt.
  */
-function blockAt(table: Buffer, place: protobuf.Reader): Buffer | undefined {
+export function blockAt(table: Buffer, place: protobuf.Reader): Buffer | undefined {
   const start = place.uint32();
   const end = start + place.uint32();
   if (end + TRAILER_BYTES > table.length) return undefined;
@@ -57,7 +63,7 @@ function blockAt(table: Buffer, place: protobuf.Reader): Buffer | undefined {
 }
 
 /** Returns the block handles stored in an index block. */
-function blockHandlesIn(index: Buffer): protobuf.Reader[] {
+export function blockHandlesIn(index: Buffer): protobuf.Reader[] {
   const packed = index.subarray(0, -1);
   const block = index.at(-1) === SNAPPY ? snappy.uncompress(packed) : packed;
   // A block ends with its 4-byte restart offsets and their count.

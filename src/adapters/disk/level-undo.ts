@@ -11,7 +11,7 @@ import { checkLogs, logNumberOf } from './level-log-check.js';
 import { CURRENT, readManifest, type LevelManifest } from './level-manifest.js';
 import { PRIVATE_FOLDER, readIfExists, sizeIfExists, syncFile, syncFolder } from './private-files.js';
 
-const UNDO_FOLDER = 'undo';
+export const UNDO_FOLDER = 'undo';
 const DATA_FILE = /^(\d+\.(log|ldb|sst)|MANIFEST-\d+)$/;
 const NO_HARD_LINKS = ['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV'];
 

@@ -144,7 +144,7 @@ function* commitSlices(chunks: MetadataChange[], last: readonly MetadataChange[]
   yield { records: [], metadata: [...chunks, ...last] };
 }
 
-const CHECKPOINT = 'checkpoint';
+export const CHECKPOINT = 'checkpoint';
 /** Names the entry with the highest WAL position whose changes may be in the backing store. */
 export const FLUSHED = 'flushed';
 

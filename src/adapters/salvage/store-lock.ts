@@ -1,0 +1,24 @@
+/** Takes the lock of a LevelDB database without opening the database or changing its folder. */
+import { mkdir, symlink } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { Level } from 'level';
+import { exists } from '../disk/private-files.js';
+import { isLocked } from '../disk/store-failures.js';
+
+/**
+ * Opens an empty database in `scratch` whose lock file is a link to that of `store`. Unlike a pid file, this also
+ * detects a node that is still starting or runs in another container. Returns the release, or `in use`.
+ */
+export async function lockStore(store: string, scratch: string): Promise<(() => Promise<void>) | 'in use'> {
+  const lock = resolve(store, 'LOCK');
+  if (!exists(lock)) return () => Promise.resolve();
+  await mkdir(scratch);
+  const database = await symlink(lock, join(scratch, 'LOCK')).then(
+    () => new Level(scratch),
+    // Some file systems have no symbolic links.
+    () => undefined,
+  );
+  // Any other failure is expected for a read-only source.
+  if (await database?.open().then(() => false, isLocked)) return 'in use';
+  return async () => database?.close();
+}
