@@ -360,3 +360,6 @@ export const L4_KEEPALIVE_MS = 30_000;
 
 /** The store keeps a record in a value file, outside LevelDB, if its value has at least this size. */
 export const LARGE_VALUE_BYTES_MIN = 512;
+
+/** The time from the end of one background scrub to the start of the next. */
+export const SCRUB_PERIOD_MS = 7 * 24 * 3_600_000;

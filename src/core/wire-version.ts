@@ -5,7 +5,7 @@
 
 /** Every handshake uses this version, because the other side's version is not known yet. */
 export const WIRE_VERSION_MIN = 8;
-export const WIRE_VERSION_MAX = 12;
+export const WIRE_VERSION_MAX = 13;
 
 /** The wire version that introduced each feature. */
 const FEATURE_VERSIONS = {
@@ -39,6 +39,8 @@ const FEATURE_VERSIONS = {
   retryFlag: 11,
   /** A request can be a transaction, a lock or a release, and a state can hold an intent. */
   transactions: 12,
+  /** Nodes store record headers beside their pointers. A store that has them needs a conversion before a rollback. */
+  recordHeaders: 13,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -46,6 +46,8 @@ export interface NodeOptions {
   /** How many requests must be in flight before new keys skip the prepare round. Only tests set it. */
   readonly firstWriteLoadMin?: number | undefined;
   readonly transferLimits?: TransferLimits | undefined;
+  /** The time between background scrubs. Default: no background scrub. */
+  readonly scrubPeriodMs?: number | undefined;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */
   readonly counterfactualShare?: number | undefined;

@@ -26,6 +26,7 @@ import type { Epochs } from '../ports/peers.js';
 import { Admission } from './requests/load-shedding.js';
 import { refusedChange } from './repair/policy-change.js';
 import { BackgroundTasks } from './repair/background-tasks.js';
+import type { Scrubber } from './repair/scrubber.js';
 import { Coordinator } from './requests/coordinator.js';
 import { LocalReadFastPath } from './requests/local-read-fast-path.js';
 import { inspectLocalCopy, listLocalConflicts, listLocalKeys } from './requests/local-listing.js';
@@ -89,19 +90,15 @@ export class Node implements Kv, NodeClock, RequestOwner {
       state: () => this.#state(),
     });
     this.#background = new BackgroundTasks({
+      ...options,
       context: this.#context,
       ring: this.#ring,
-      store,
       codec: options.metadataCodec,
-      memoryScale,
-      memory,
       onPolicyState: options.onPolicyState ?? (() => undefined),
       acknowledgedOf: (key) => this.live.acknowledgedOf(key),
       calls: () => this.live.calls + this.#context.replica.served,
-      transferLimits: options.transferLimits,
       graceMs: options.tombstoneGraceMs ?? TOMBSTONE_GRACE_MS,
       execute: this.#executeInternal,
-      onFatal: options.onFatal,
     });
     this.#membership = wireMembership({
       ...options,
@@ -254,6 +251,8 @@ export class Node implements Kv, NodeClock, RequestOwner {
       ...this.#context.replica.stats(),
       keys: this.#background.trees.keys.count,
       disk: this.#options.diskStats?.(),
+      damage: this.#background.damage.stats(),
+      scrub: this.#background.scrubber.stats(),
     };
   }
 
@@ -273,6 +272,9 @@ export class Node implements Kv, NodeClock, RequestOwner {
       ...this.#background.state(this.#membership.members.learnt),
     };
   }
+
+  /** Reads every record of this node at once, repairs the damaged ones, and reports the progress. */
+  readonly scrub: Scrubber['scrub'] = (report) => this.#background.scrubber.scrub(report);
 
   /** Purges the key's tombstone immediately if all replicas have it and its grace period has passed. */
   collect(key: string, done: (collected: boolean) => void): void {

@@ -112,8 +112,13 @@ export interface Expiry {
 /** An error-first callback that is called exactly once. */
 export type Done<T> = (error: Error | null, result: T) => void;
 
-/** Durable records of one node. Every implementation passes test/conformance/store.ts. */
+/**
+ * Durable records of one node. Every implementation passes test/conformance/store.ts. A record whose content is lost is
+ * returned with a damaged state (docs/protocol.md rule 28); damage that also hides a record's ballots is an error.
+ */
 export interface Store {
+  /** True if opening the store showed that some of its records may be damaged. */
+  readonly mayBeDamaged?: boolean | undefined;
   /** Undefined if the store cannot save a summary. */
   readonly summary?: SummaryStore | undefined;
   /** Reads one record per key, or undefined for a missing key. Sees every completed write. */

@@ -28,6 +28,10 @@ export class FaultyStore implements LoggedStore {
     return this.real.position;
   }
 
+  get mayBeDamaged(): Store['mayBeDamaged'] {
+    return this.real.mayBeDamaged;
+  }
+
   get summary(): Store['summary'] {
     return this.real.summary;
   }

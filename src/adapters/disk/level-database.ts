@@ -32,6 +32,11 @@ const FORMAT_KEY = `${METADATA_PREFIX}format`;
 const FORMAT = '3';
 /** The format of a store that has value files. Releases before 0.3.0 refuse it. */
 const FORMAT_WITH_VALUE_FILES = '4';
+/** The format of a store whose pointers have record headers. Releases before 0.4.0 refuse it. */
+const FORMAT_WITH_HEADERS = '5';
+const FORMATS = { plain: FORMAT, valueFiles: FORMAT_WITH_VALUE_FILES, headers: FORMAT_WITH_HEADERS };
+/** Present while a store of format 5 may still have pointers of format 4. */
+export const OLD_POINTERS_KEY = `${METADATA_PREFIX}old-pointers`;
 /**
  * The previous store format, which had no write-ahead log. Opening such a store raises its format number, so that old
  * releases refuse the store instead of ignoring its log.
@@ -166,8 +171,12 @@ function reserveKeyBuffer(database: LevelDatabase): void {
   database.getSync(METADATA_PREFIX.repeat(64 * KEY_BYTES_MAX));
 }
 
-export function formatEntry(hasValueFiles: boolean): { readonly key: string; readonly value: Uint8Array } {
-  return { key: FORMAT_KEY, value: Buffer.from(hasValueFiles ? FORMAT_WITH_VALUE_FILES : FORMAT) };
+export function formatEntry(format: keyof typeof FORMATS): { readonly key: string; readonly value: Uint8Array } {
+  return { key: FORMAT_KEY, value: Buffer.from(FORMATS[format]) };
+}
+
+export function hasHeaderFormat(database: LevelDatabase): boolean {
+  return formatOf(database) === FORMAT_WITH_HEADERS;
 }
 
 function formatOf(database: LevelDatabase): string | undefined {
@@ -177,10 +186,10 @@ function formatOf(database: LevelDatabase): string | undefined {
 
 function checkFormat(database: LevelDatabase, folder: string): void {
   const format = formatOf(database);
-  if (format === undefined || [FORMAT_BEFORE, FORMAT, FORMAT_WITH_VALUE_FILES].includes(format)) return;
+  if (format === undefined || [FORMAT_BEFORE, ...Object.values(FORMATS)].includes(format)) return;
   throw permanentRefusal(
     'UNAVAILABLE',
-    `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${FORMAT} and ${FORMAT_WITH_VALUE_FILES}. ` +
+    `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${FORMAT} to ${FORMAT_WITH_HEADERS}. ` +
       'Nothing was changed. Start the version that wrote it.',
   );
 }

@@ -2,11 +2,11 @@
 import { closedFailure } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { endOfPrefix, type KeyRange } from '../../core/scan/key-range.js';
+import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import {
   type Done,
   hasLargeValue,
-  METADATA_SPACES,
   type Expiry,
   type MetadataEntry,
   type MetadataSpace,
@@ -23,7 +23,6 @@ import {
   expiryKey,
   parseExpiryKey,
   EXPIRY_PREFIX,
-  METADATA_ENTRY_PREFIX,
   openLevelDatabase,
   RECORD_PREFIX,
   RECORDS_END,
@@ -35,12 +34,14 @@ import {
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { readEntries, type Bounds } from './level-iterator.js';
 import { LevelReader } from './level-reader.js';
-import { LevelWriter, type LevelChange, type MakeChanges } from './level-writer.js';
+import { LevelWriter, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
-import { decodeRecord, recordCodec, viewRecord } from './record-codec.js';
+import { decodeStoredRecord, viewRecord } from './record-codec.js';
+import { HeaderConversion } from './header-conversion.js';
+import { changesOf, metadataKey } from './level-changes.js';
 import { damagedRecord, openFailure, readFailure, writeFailure } from './store-failures.js';
 import { ValueCollector } from './value-collector.js';
-import { pointerIn } from './value-entry.js';
+import { pointerIn, recordAt, type ValuePointer } from './value-pointer.js';
 import { ValueFiles } from './value-files.js';
 import { ValueReader } from './value-reader.js';
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
@@ -55,7 +56,9 @@ export interface LevelStoreOptions extends LevelTuning {
    * their records back into LevelDB while the store opens.
    */
   readonly valueFiles?: (() => boolean) | 'remove' | undefined;
-  /** Is asked before `remove` takes effect, and can veto it. */
+  /** Like `valueFiles`, for the record headers in pointers. Removing the value files removes the headers too. */
+  readonly recordHeaders?: (() => boolean) | 'remove' | undefined;
+  /** Is asked before the value files are removed, and can veto it. */
   readonly mayConvert?: (store: Store) => Promise<boolean>;
 }
 
@@ -93,9 +96,12 @@ const NEEDS_DRIVE_FLUSH = process.platform === 'darwin';
 /** A page of a scan ends once it exceeds this size, which bounds its memory if values are large. */
 const SCAN_BYTES_MAX = 4 * 1024 * 1024;
 
+type MakeWrite = (make: MakeChanges) => Promise<void>;
+
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
 class LevelStore implements ProvisionalStore {
+  mayBeDamaged = false;
   readonly #opened: OpenedDatabase;
   readonly #options: LevelStoreOptions;
   readonly #database: LevelDatabase;
@@ -104,7 +110,9 @@ class LevelStore implements ProvisionalStore {
   readonly #writer: LevelWriter;
   readonly #values: ValueFiles;
   readonly #valueReader: ValueReader;
+  readonly #headers: HeaderConversion;
   readonly #mayStartValueFiles: () => boolean;
+  readonly #mayStartHeaders: () => boolean;
   /** Reads in flight, which may hold pointers into any value file. */
   readonly #reads = new Set<Promise<unknown>>();
   #compactor: LevelCompactor | undefined;
@@ -114,7 +122,7 @@ class LevelStore implements ProvisionalStore {
   #closing: Promise<void> | undefined;
 
   constructor(opened: OpenedDatabase, options: LevelStoreOptions) {
-    const [{ database }, { folder, valueFiles }] = [opened, options];
+    const [{ database }, { folder, valueFiles, recordHeaders }] = [opened, options];
     this.#opened = opened;
     this.#options = options;
     this.#database = database;
@@ -124,10 +132,19 @@ class LevelStore implements ProvisionalStore {
     this.#values = new ValueFiles(folder);
     this.#valueReader = new ValueReader(this.#values);
     this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
+    this.#mayStartHeaders = typeof recordHeaders === 'function' ? recordHeaders : () => false;
+    const write: MakeWrite = (make) => this.#queued(make);
+    this.#headers = new HeaderConversion({ database, values: this.#values, reader: this.#valueReader, write });
   }
 
-  open(): Promise<void> {
-    return this.#values.open(this.#database, this.#options.onVerified);
+  /** Reads the value files only if damage in them could hide a record's ballots. */
+  async open(): Promise<void> {
+    let damaged = await this.#values.open(this.#database);
+    if (this.#headers.mayHaveOldPointers) {
+      damaged = await this.#values.verify(this.#options.onVerified);
+      if (damaged.size > 0) await this.#headers.checkOldPointers(damaged);
+    }
+    this.mayBeDamaged = damaged.size > 0;
   }
 
   async confirm(): Promise<void> {
@@ -135,16 +152,18 @@ class LevelStore implements ProvisionalStore {
     const [database, values] = [this.#database, this.#values];
     await this.#opened.confirm();
     await values.deleteUnlisted();
-    const write = (make: MakeChanges): Promise<void> =>
-      new Promise((resolve, reject) => this.#change(make, (error) => (error === null ? resolve() : reject(error))));
+    const write: MakeWrite = (make) => this.#queued(make);
     const collector = new ValueCollector({
       database,
       values,
+      reader: this.#valueReader,
       write,
       readsEnded: () => Promise.allSettled(this.#reads),
     });
-    if (valueFiles === 'remove' && (await this.#options.mayConvert?.(this)) !== false)
-      await collector.removeFiles(onVerified);
+    const isVetoed = valueFiles === 'remove' && (await this.#options.mayConvert?.(this)) === false;
+    if (!isVetoed && [valueFiles, this.#options.recordHeaders].includes('remove')) await this.#headers.removeHeaders();
+    if (!isVetoed && valueFiles === 'remove') await collector.removeFiles(onVerified);
+    if (compaction !== undefined) this.#headers.start(this.#mayStartHeaders, compaction);
     this.#compactor =
       compaction && new LevelCompactor({ ...compaction, database, folder, writeBufferBytes, write, collector });
   }
@@ -155,8 +174,10 @@ class LevelStore implements ProvisionalStore {
 
   write(batch: StoreBatch, done: (error: Error | null) => void): void {
     const values = this.#values.files.size > 0 || this.#mayStartValueFiles() ? this.#values : undefined;
+    // If this write fails, the batch is stored without headers or fails too.
+    if (this.#shouldStartHeaders(batch, values)) this.#headers.enable().catch(() => undefined);
     this.#change(
-      () => changesOf(batch, values),
+      () => changesOf(batch, this.#database, values),
       (error) => {
         if (error === null) this.#compactor?.changed(batch);
         done(error);
@@ -170,7 +191,7 @@ class LevelStore implements ProvisionalStore {
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {
     const bounds = { gt: RECORD_PREFIX + after, lt: RECORDS_END };
-    this.#answer(this.#readPage(bounds, limit, SCAN_BYTES_MAX, decodeRecord), done, NO_RECORDS);
+    this.#answer(this.#readPage(bounds, limit, SCAN_BYTES_MAX, decodeStoredRecord), done, NO_RECORDS);
   }
 
   metadata(
@@ -193,12 +214,24 @@ class LevelStore implements ProvisionalStore {
 
   /** Waits for queued writes and rejects later calls. */
   close(): Promise<void> {
-    this.#closing ??= Promise.all([this.#written, this.#compactor?.stop()]).then(async () => {
+    this.#closing ??= Promise.all([this.#written, this.#compactor?.stop(), this.#headers.stop()]).then(async () => {
       await Promise.allSettled(this.#reads);
       await this.#opened.close();
       await this.#values.close();
     });
     return this.#closing;
+  }
+
+  #shouldStartHeaders({ records }: StoreBatch, values: ValueFiles | undefined): boolean {
+    if (this.#values.hasHeaders) return false;
+    const isAllowed = values !== undefined && this.#mayStartHeaders();
+    return records.some(({ record }) => isDamaged(record ?? undefined) || (isAllowed && hasLargeValue(record)));
+  }
+
+  #queued(make: MakeChanges): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.#change(make, (error) => (error === null ? resolve() : reject(error))),
+    );
   }
 
   #change(make: MakeChanges, done: (error: Error | null) => void): void {
@@ -240,10 +273,23 @@ class LevelStore implements ProvisionalStore {
   async #readAll(keys: readonly string[]): Promise<(ReplicaRecord | undefined)[]> {
     if (this.#closing !== undefined) throw closedFailure();
     const values = await this.#reader.read(keys.map((key) => RECORD_PREFIX + key));
-    await this.#valueReader.resolve(keys, values);
-    return values.map((bytes, index) =>
-      bytes === undefined ? undefined : decodeAt(keys[index]!, bytes, decodeRecord),
-    );
+    const pointers = values.map((bytes, at) => pointerIn(keys[at]!, bytes));
+    return this.#decodeAll(keys, values, pointers, decodeStoredRecord);
+  }
+
+  async #decodeAll(
+    keys: readonly string[],
+    stored: readonly (Uint8Array | undefined)[],
+    pointers: readonly (ValuePointer | undefined)[],
+    decode: typeof viewRecord,
+  ): Promise<(ReplicaRecord | undefined)[]> {
+    const entries = await this.#valueReader.read(pointers);
+    return keys.map((key, at) => {
+      const [bytes, pointer] = [stored[at], pointers[at]];
+      return pointer === undefined
+        ? bytes && decodeAt(key, bytes, decode)
+        : recordAt(key, pointer, entries[at], decode);
+    });
   }
 
   async #readRange({ from, to, reverse }: KeyRange, limit: number): Promise<RangePage> {
@@ -253,22 +299,24 @@ class LevelStore implements ProvisionalStore {
   }
 
   /** Reads `limit` records, or fewer once they exceed `bytesMax`. */
-  async #readPage(bounds: Bounds, limit: number, bytesMax: number, decode: typeof decodeRecord): Promise<RecordPage> {
+  async #readPage(bounds: Bounds, limit: number, bytesMax: number, decode: typeof viewRecord): Promise<RecordPage> {
     if (this.#closing !== undefined) throw closedFailure();
     // Read one record beyond the limit, to find out whether the range continues.
     const { entries, isCut } = await readEntries(this.#database, bounds, limit + 1, bytesMax);
     const keys: string[] = [];
     const stored: Uint8Array[] = [];
+    const pointers: (ValuePointer | undefined)[] = [];
     let bytesRead = 0;
     for (const [prefixed, bytes] of entries) {
       if (keys.length === limit || bytesRead > bytesMax) break;
       keys.push(prefixed.slice(RECORD_PREFIX.length));
       stored.push(bytes);
-      bytesRead += pointerIn(bytes)?.recordBytes ?? bytes.length;
+      pointers.push(pointerIn(keys.at(-1)!, bytes));
+      bytesRead += pointers.at(-1)?.recordBytes ?? bytes.length;
     }
     const more = isCut || keys.length < entries.length;
-    await this.#valueReader.resolve(keys, stored);
-    return { entries: keys.map((key, at): StoreEntry => ({ key, record: decodeAt(key, stored[at]!, decode) })), more };
+    const records = await this.#decodeAll(keys, stored, pointers, decode);
+    return { entries: keys.map((key, at): StoreEntry => ({ key, record: records[at]! })), more };
   }
 
   async #listMetadata(space: MetadataSpace, prefix: string, after: string, limit: number): Promise<MetadataEntry[]> {
@@ -294,27 +342,6 @@ class LevelStore implements ProvisionalStore {
     if (error instanceof CodecError) return error;
     return this.#closing === undefined ? readFailure(this.#folder, error) : closedFailure();
   }
-}
-
-const NOTHING = new Uint8Array(0);
-
-/**
- * Converts a batch to LevelDB changes, each valid until the next is requested. An expiry index entry is written
- * atomically with its record.
- */
-function* changesOf({ records, metadata }: StoreBatch, values: ValueFiles | undefined): Generator<LevelChange> {
-  for (const { key, record } of records) {
-    const value = record === null ? null : recordCodec.encode(record);
-    if (values === undefined || value === null || !hasLargeValue(record)) yield { key: RECORD_PREFIX + key, value };
-    else yield { key: RECORD_PREFIX + key, value: values.add(key, value), encodedBytes: value.length };
-    const expiresAt = record?.state?.sweepAt ?? 0;
-    if (expiresAt > 0) yield { key: expiryKey({ key, expiresAt }), value: NOTHING };
-  }
-  for (const { space, name, bytes } of metadata) yield { key: metadataKey(space, name), value: bytes };
-}
-
-function metadataKey(space: MetadataSpace, name: string): string {
-  return `${METADATA_ENTRY_PREFIX}${METADATA_SPACES.indexOf(space)}${name}`;
 }
 
 function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {

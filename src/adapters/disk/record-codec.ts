@@ -23,7 +23,14 @@ import {
   TIME_BYTES,
   writeTime,
 } from '../wire/packed-fields.js';
-import { decodeState, encodeState, ownStateReader, stateBytes, writeState } from '../wire/state-codec.js';
+import {
+  decodeState,
+  decodeStoredState,
+  encodeState,
+  ownStateReader,
+  stateBytes,
+  writeState,
+} from '../wire/state-codec.js';
 import { readIncarnation } from '../../core/register/interned-incarnations.js';
 
 const FORMAT = 1;
@@ -84,7 +91,18 @@ export function decodeRecord(bytes: Uint8Array): ReplicaRecord {
   return readRecord(bytes, FLAGS_AT, bytes.length, decodeState);
 }
 
-/** Like {@link decodeRecord}, but the value is a view of `bytes` and the operation window is not validated. */
+/** Like {@link decodeRecord}, for the node's own store and write-ahead log, where a record may be a damaged one. */
+export function decodeStoredRecord(bytes: Uint8Array): ReplicaRecord {
+  verify(bytes);
+  return readRecord(bytes, FLAGS_AT, bytes.length, decodeStoredState);
+}
+
+/** Returns the checksum that an encoded record states, without verifying it. */
+export function checksumInRecord(bytes: Uint8Array): number {
+  return readUint32(bytes, CHECKSUM_AT);
+}
+
+/** Like {@link decodeStoredRecord}, but the value is a view of `bytes` and the operation window is not validated. */
 export function viewRecord(bytes: Uint8Array): ReplicaRecord {
   verify(bytes);
   return readRecord(bytes, FLAGS_AT, bytes.length, ownStateReader('lent'));
@@ -92,7 +110,7 @@ export function viewRecord(bytes: Uint8Array): ReplicaRecord {
 
 export const recordCodec: RecordCodec = {
   encode: (record) => encodeWith(scratchBytes, record),
-  decode: decodeRecord,
+  decode: decodeStoredRecord,
   sizeOf: recordBytes,
   write: writeRecord,
   read: (bytes, at, end, reading) => readRecord(bytes, at, end, ownStateReader(reading)),

@@ -66,6 +66,19 @@ export function damagedRecord(key: string, cause: unknown): CodecError {
   return new CodecError(message, { cause });
 }
 
+/** Creates the error for a rollback to a store format that cannot hold a damaged record. */
+export function unconvertibleRecord(key: string): Error {
+  return new Error(
+    `the record of key ${JSON.stringify(key)} is damaged, so the store cannot return to an older format. ` +
+      'Start the node without FULCRUM_WIRE_VERSION, and run `npx fulcrum scrub` first',
+  );
+}
+
+/** Linux reports a bad sector as EIO, and file systems with checksums report a mismatch as EIO or EBADMSG. */
+export function isUnreadableSector(error: unknown): boolean {
+  return codesOf(error).some((code) => code === 'EIO' || code === 'EBADMSG');
+}
+
 function openMessage(folder: string, cause: unknown): string {
   const codes = codesOf(cause);
   const reason = innermostMessage(cause);

@@ -1,25 +1,17 @@
 /**
  * Garbage collection of value files. An entry is live while its key's pointer names it. The collector moves a file's
  * live entries through the store's write queue, unlists the file, and only then deletes it, so a crash at any step
- * leaves every pointer valid.
+ * leaves every pointer valid. A file stays for as long as it has a live entry that is damaged, which may be the last copy.
  */
-import { formatEntry, RECORD_PREFIX, type LevelDatabase } from './level-database.js';
-import type { LevelChange, MakeChanges } from './level-writer.js';
+import { formatEntry, RECORD_PREFIX } from './level-database.js';
+import type { LevelChange } from './level-writer.js';
+import { intactRecord, rewritePointers, STEP_BYTES, STEP_ENTRIES, type PointerScanDeps } from './pointer-scan.js';
 import { readAhead } from './read-ahead.js';
-import {
-  ENTRY_HEAD_BYTES,
-  entryAt,
-  keyEndOf,
-  keyOfEntry,
-  pointerIn,
-  recordOfEntry,
-  type ValuePointer,
-} from './value-entry.js';
+import { isUnreadableSector, unconvertibleRecord } from './store-failures.js';
+import { ENTRY_HEAD_BYTES, entryAt, keyEndOf, keyOfEntry, recordOfEntry } from './value-entry.js';
 import { listingKey, VALUE_FILE_BYTES, verifiedContent, type ValueFile, type ValueFiles } from './value-files.js';
+import { movedPointer, pointerIn, type ValuePointer } from './value-pointer.js';
 
-/** Limits of one write. They equal those of a checkpoint's slices, with which the writes alternate. */
-const STEP_ENTRIES = 2_048;
-const STEP_BYTES = 4 * 1024 * 1024;
 /** The file that takes appends is collected only from this size on. */
 const ACTIVE_BYTES_MIN = 4 * 1024 * 1024;
 /** A search for garbage is due when appends since the last one reach this share of all files, or one full file. */
@@ -27,11 +19,8 @@ const GROWTH_SHARE = 1 / 8;
 /** One sample in this many is read first. If those are all live, the file is kept. */
 const FIRST_SAMPLES_STRIDE = 4;
 
-interface ValueCollectorDeps {
-  readonly database: LevelDatabase;
+interface ValueCollectorDeps extends PointerScanDeps {
   readonly values: ValueFiles;
-  /** Writes through the store's queue. No other write runs between the call of `make` and the commit. */
-  readonly write: (make: MakeChanges) => Promise<void>;
   /** Resolves once the reads that are now in flight have ended. */
   readonly readsEnded: () => Promise<unknown>;
 }
@@ -42,10 +31,12 @@ interface Located {
 }
 
 /** Returns what LevelDB should hold in place of a pointer to this entry. */
-type Move = (entry: Buffer, pointer: ValuePointer) => Uint8Array;
+type Move = (key: string, entry: Buffer, pointer: ValuePointer) => Uint8Array;
 
 export class ValueCollector {
   #searchedAtBytes = 0;
+  /** For each file that could not be emptied, a live entry that is damaged. */
+  readonly #keptFor = new Map<number, Located>();
 
   constructor(private readonly deps: ValueCollectorDeps) {}
 
@@ -66,6 +57,8 @@ export class ValueCollector {
     for (const { id, bytes, samples } of files) {
       signal.throwIfAborted();
       if (values.isActive(id) && bytes < ACTIVE_BYTES_MIN) continue;
+      const damaged = this.#keptFor.get(id);
+      if (damaged !== undefined && (await this.#live(id, [damaged])).size > 0) continue;
       const first = samples.filter((_, index) => index % FIRST_SAMPLES_STRIDE === 0);
       if (bytes >= VALUE_FILE_BYTES && (await this.#liveShare(id, first)) === 1) continue;
       const share = await this.#liveShare(id, samples);
@@ -75,17 +68,21 @@ export class ValueCollector {
 
   /** Moves a file's live entries to the newest file, and returns the number of bytes freed. */
   collect(id: number): Promise<number> {
-    return this.#empty(id, (entry, { recordBytes }) => this.deps.values.copy(entry, recordBytes));
+    const { values } = this.deps;
+    return this.#empty(id, (key, entry, pointer) =>
+      movedPointer(key, pointer, values.copy(entry, pointer.recordBytes)),
+    );
   }
 
-  /** Moves every record back into LevelDB, so that releases before 0.3.0 can open the store. */
+  /** Moves every record back into LevelDB, so that releases before 0.3.0 can open the store. It must have format 4. */
   async removeFiles(onProgress?: (done: number, total: number) => void): Promise<void> {
     const ids = [...this.deps.values.files.keys()];
     for (const [done, id] of ids.entries()) {
       await this.#empty(id, recordOfEntry);
+      if (this.#keptFor.has(id)) throw unconvertibleRecord(this.#keptFor.get(id)!.key);
       onProgress?.(done + 1, ids.length);
     }
-    await this.deps.write(() => [formatEntry(false)]);
+    await this.deps.write(() => [formatEntry('plain')]);
   }
 
   async #empty(id: number, move: Move): Promise<number> {
@@ -93,21 +90,42 @@ export class ValueCollector {
     await this.#inQueue(() => values.seal(id));
     const file = values.files.get(id)!;
     let freed = file.bytes;
-    for await (const read of readAhead([values.pathOf(id)])) {
-      const content = verifiedContent(file, read);
-      const moved = function* (live: ReadonlyMap<Located, ValuePointer>): Generator<LevelChange> {
-        for (const [{ key, offset }, pointer] of live) {
-          freed -= pointer.length;
-          yield { key: RECORD_PREFIX + key, value: move(entryAt(content, offset), pointer) };
-        }
-      };
-      // A dead entry stays dead. A live one is checked again in the queue, because a write may replace it meanwhile.
-      for await (const live of this.#liveSteps(id, content)) await write(async () => moved(await this.#live(id, live)));
-    }
+    const counted: Move = (key, entry, pointer) => {
+      freed -= pointer.length;
+      return move(key, entry, pointer);
+    };
+    this.#keptFor.delete(id);
+    const content = verifiedContent(file, await contentOf(values.pathOf(id)));
+    await (content === undefined ? this.#moveByPointers(id, counted) : this.#moveByEntries(id, content, counted));
+    if (this.#keptFor.has(id)) return 0;
     await write(() => [{ key: listingKey(id), value: null }]);
     await readsEnded();
     await values.delete(id);
     return freed;
+  }
+
+  async #moveByEntries(id: number, content: Buffer, move: Move): Promise<void> {
+    const moved = function* (live: ReadonlyMap<Located, ValuePointer>): Generator<LevelChange> {
+      for (const [{ key, offset }, pointer] of live)
+        yield { key: RECORD_PREFIX + key, value: move(key, entryAt(content, offset), pointer) };
+    };
+    // A dead entry stays dead. A live one is checked again in the queue, because a write may replace it meanwhile.
+    for await (const live of this.#liveSteps(id, content))
+      await this.deps.write(async () => moved(await this.#live(id, live)));
+  }
+
+  /** Damage can hide any entry from a reader of the file, so only the pointers tell which ones are live. */
+  #moveByPointers(id: number, move: Move): Promise<void> {
+    return rewritePointers(
+      this.deps,
+      ({ file }) => file === id,
+      (found) => {
+        const { key, entry, pointer } = found;
+        if (intactRecord(found) !== undefined) return move(key, entry!, pointer);
+        this.#keptFor.set(id, { key, offset: pointer.offset });
+        return undefined;
+      },
+    );
   }
 
   /**
@@ -137,25 +155,36 @@ export class ValueCollector {
   }
 
   async #liveShare(id: number, offsets: readonly number[]): Promise<number> {
-    const handle = this.deps.values.handleOf(id)!;
     const entries: Located[] = [];
     for (const offset of offsets) {
-      const start = async (length: number): Promise<Buffer> =>
-        (await handle.read(Buffer.alloc(length), 0, length, offset)).buffer;
-      entries.push({ offset, key: keyOfEntry(await start(keyEndOf(await start(ENTRY_HEAD_BYTES)))) });
+      const start = async (length: number): Promise<Buffer | undefined> =>
+        (await this.deps.reader.read([{ file: id, offset, length, recordBytes: 0 }]))[0];
+      const head = await start(ENTRY_HEAD_BYTES);
+      const entry = head && (await start(keyEndOf(head)));
+      if (entry !== undefined) entries.push({ offset, key: keyOfEntry(entry) });
     }
-    return (await this.#live(id, entries)).size / entries.length;
+    return (await this.#live(id, entries)).size / offsets.length;
   }
 
   async #live(id: number, entries: readonly Located[]): Promise<Map<Located, ValuePointer>> {
     const stored = await this.deps.database.getMany(entries.map(({ key }) => RECORD_PREFIX + key));
     const live = new Map<Located, ValuePointer>();
     for (const [index, entry] of entries.entries()) {
-      const pointer = pointerIn(stored[index]);
+      const pointer = pointerIn(entry.key, stored[index]);
       if (pointer?.file === id && pointer.offset === entry.offset) live.set(entry, pointer);
     }
     return live;
   }
+}
+
+/** Returns undefined if the file is missing or has an unreadable sector. */
+async function contentOf(path: string): Promise<Buffer | undefined> {
+  try {
+    for await (const content of readAhead([path])) return content;
+  } catch (error) {
+    if (!isUnreadableSector(error)) throw error;
+  }
+  return undefined;
 }
 
 function* stepsOf(content: Buffer): Generator<Located[]> {

@@ -1,16 +1,10 @@
 /**
- * The encodings of a record in a value file, and of the pointer that LevelDB holds in its place. Numbers are sizes in
- * bytes.
+ * The encoding of a record in a value file. Numbers are sizes in bytes.
  *
- *   entry:   entry length 4 | compression 1 | key length 2 | key | encoded record
- *   pointer: marker 1 | file 4 | offset 4 | entry length 4 | uncompressed record length 4
+ *   entry length 4 | compression 1 | key length 2 | key | encoded record
  */
 import snappy from 'snappyjs';
-import { readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
 
-/** Differs from the format byte with which an encoded record starts. */
-const POINTER_MARKER = 0xf0;
-const POINTER_BYTES = 17;
 const COMPRESSION_AT = 4;
 const KEY_LENGTH_AT = 5;
 export const ENTRY_HEAD_BYTES = 7;
@@ -20,34 +14,12 @@ const COMPRESSED_SHARE_MAX = 7 / 8;
 /** Each incompressible record in a row doubles the number of records that skip compression, up to this limit. */
 const SKIPPED_MAX = 63;
 
-export interface ValuePointer {
+export interface EntryLocation {
   readonly file: number;
   readonly offset: number;
   readonly length: number;
+  /** The length of the encoded record, without compression. */
   readonly recordBytes: number;
-}
-
-/** Returns undefined if LevelDB holds the record itself, or nothing. */
-export function pointerIn(stored: Uint8Array | undefined): ValuePointer | undefined {
-  if (stored?.length !== POINTER_BYTES || stored[0] !== POINTER_MARKER) return undefined;
-  const bytes = new Uint8Array(stored);
-  return {
-    file: readUint32(bytes, 1),
-    offset: readUint32(bytes, 5),
-    length: readUint32(bytes, 9),
-    recordBytes: readUint32(bytes, 13),
-  };
-}
-
-const pointerScratch = new Uint8Array(new ArrayBuffer(POINTER_BYTES)).fill(POINTER_MARKER);
-
-/** The result is valid until the next call. */
-export function encodePointer({ file, offset, length, recordBytes }: ValuePointer): Uint8Array {
-  writeUint32(pointerScratch, 1, file);
-  writeUint32(pointerScratch, 5, offset);
-  writeUint32(pointerScratch, 9, length);
-  writeUint32(pointerScratch, 13, recordBytes);
-  return pointerScratch;
 }
 
 /** Returns the offset of the record in an entry, of which `entry` needs to hold only the head. */
@@ -59,8 +31,13 @@ export function keyOfEntry(entry: Buffer): string {
   return entry.toString('utf8', ENTRY_HEAD_BYTES, keyEndOf(entry));
 }
 
-/** Returns the encoded record, which has its own checksum. Throws if the entry cannot be decompressed. */
-export function recordOfEntry(entry: Buffer, { recordBytes }: ValuePointer): Uint8Array {
+/** Returns the encoded record, which has its own checksum. Throws if any other byte of the entry is wrong. */
+export function recordOfEntry(key: string, entry: Buffer | undefined, { recordBytes }: EntryLocation): Uint8Array {
+  if (entry === undefined) throw new Error('its value file is missing, too short or unreadable');
+  if (keyOfEntry(entry) !== key.toWellFormed()) throw new Error('its value file has another key at that position');
+  // The collector copies the entry as it is, and later finds the next one by this length.
+  if (entry.readUInt32LE(0) !== entry.length || entry[COMPRESSION_AT]! > SNAPPY)
+    throw new Error('the head of its entry is wrong');
   const start = keyEndOf(entry);
   const stored = new Uint8Array(entry.buffer, entry.byteOffset + start, entry.length - start);
   return entry[COMPRESSION_AT] === SNAPPY ? snappy.uncompress(stored, recordBytes) : stored;

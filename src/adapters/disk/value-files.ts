@@ -11,7 +11,7 @@ import { formatEntry, VALUE_FILE_PREFIX, type LevelDatabase } from './level-data
 import type { LevelChange } from './level-writer.js';
 import { PRIVATE_FILE, syncFolder } from './private-files.js';
 import { readAhead } from './read-ahead.js';
-import { encodePointer, EntryBuffer } from './value-entry.js';
+import { EntryBuffer, type EntryLocation } from './value-entry.js';
 
 /** A file of this size takes no further appends. Verification and collection hold a whole file in memory. */
 export const VALUE_FILE_BYTES = 32 * 1024 * 1024;
@@ -39,6 +39,8 @@ export class ValueFiles {
   #staged = this.#active;
   /** Bytes appended since the store opened. */
   appendedBytes = 0;
+  /** Whether the store has format 5, in which new pointers have a header. */
+  hasHeaders = false;
 
   constructor(private readonly folder: string) {}
 
@@ -50,26 +52,47 @@ export class ValueFiles {
     return id === this.#active.id;
   }
 
+  /** Returns undefined if the file was missing when the store opened. */
   handleOf(id: number): FileHandle | undefined {
     return this.#handles.get(id);
+  }
+
+  nameOf(id: number): string {
+    return nameOf(id);
   }
 
   pathOf(id: number): string {
     return join(this.folder, nameOf(id));
   }
 
-  /** Verifies and opens the files that the database lists. Throws if one is damaged. */
-  async open(database: LevelDatabase, onProgress?: (done: number, total: number) => void): Promise<void> {
+  /** Opens the files that the database lists. Returns those that are missing or too short. */
+  async open(database: LevelDatabase): Promise<Set<number>> {
     const stored = await database.values({ gt: VALUE_FILE_PREFIX, lt: endOfPrefix(VALUE_FILE_PREFIX) }).all();
-    const listed = stored.map((bytes) => JSON.parse(Buffer.from(bytes).toString()) as ValueFile);
-    for await (const content of readAhead(listed.map(({ id }) => this.pathOf(id)))) {
-      const file = listed[this.#files.size]!;
-      verifiedContent(file, content);
-      this.#handles.set(file.id, await open(this.pathOf(file.id)));
+    const incomplete = new Set<number>();
+    for (const bytes of stored) {
+      const file = JSON.parse(Buffer.from(bytes).toString()) as ValueFile;
+      const handle = await open(this.pathOf(file.id)).catch((error: unknown) => {
+        if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      });
+      if (handle !== undefined) this.#handles.set(file.id, handle);
       this.#files.set(file.id, file);
       if (file.id >= this.#active.id) this.#active = emptyFile(file.id + 1);
-      onProgress?.(this.#files.size, listed.length);
+      if (handle === undefined || (await handle.stat()).size < file.bytes) incomplete.add(file.id);
     }
+    return incomplete;
+  }
+
+  /** Reads every file, and returns those that do not match their checksums. */
+  async verify(onProgress?: (done: number, total: number) => void): Promise<Set<number>> {
+    const listed = [...this.#files.values()];
+    const damaged = new Set<number>();
+    let done = 0;
+    for await (const content of readAhead(listed.map(({ id }) => this.pathOf(id)))) {
+      const file = listed[done]!;
+      if (verifiedContent(file, content) === undefined) damaged.add(file.id);
+      onProgress?.((done += 1), listed.length);
+    }
+    return damaged;
   }
 
   /** Deletes the remainders of interrupted writes and collections. The list must be known to be complete. */
@@ -90,18 +113,18 @@ export class ValueFiles {
     if (this.isActive(id)) this.#staged = this.#active = emptyFile(id + 1);
   }
 
-  /** Stages an encoded record. Returns its pointer, which is valid until the next call. */
-  add(key: string, record: Uint8Array): Uint8Array {
+  /** Stages an encoded record. */
+  add(key: string, record: Uint8Array): EntryLocation {
     const at = this.#entries.length;
     this.#entries.add(key, record);
-    return this.#pointerFrom(at, record.length);
+    return this.#locationFrom(at, record.length);
   }
 
   /** Like {@link add}, for an entry of another file. */
-  copy(entry: Buffer, recordBytes: number): Uint8Array {
+  copy(entry: Buffer, recordBytes: number): EntryLocation {
     const at = this.#entries.length;
     this.#entries.copy(entry);
-    return this.#pointerFrom(at, recordBytes);
+    return this.#locationFrom(at, recordBytes);
   }
 
   /** Yields `changes`, which may stage entries, and then the changes that list those entries' file. */
@@ -112,7 +135,7 @@ export class ValueFiles {
     const { id, bytes, checksum } = this.#active;
     this.#staged = { ...this.#staged, bytes: bytes + added.length, checksum: crc32c(added, checksum) };
     yield { key: listingKey(id), value: Buffer.from(JSON.stringify(this.#staged)) };
-    if (bytes === 0) yield formatEntry(true);
+    if (bytes === 0) yield formatEntry(this.hasHeaders ? 'headers' : 'valueFiles');
   }
 
   /** Makes the staged entries durable. No write may follow a failure. */
@@ -145,21 +168,19 @@ export class ValueFiles {
     for (const handle of this.#handles.values()) await handle.close();
   }
 
-  #pointerFrom(at: number, recordBytes: number): Uint8Array {
+  #locationFrom(at: number, recordBytes: number): EntryLocation {
     const { id, bytes } = this.#active;
     const [offset, length] = [bytes + at, this.#entries.length - at];
     while (samplePosition(this.#staged.samples.length) < offset + length)
       this.#staged = { ...this.#staged, samples: [...this.#staged.samples, offset] };
-    return encodePointer({ file: id, offset, length, recordBytes });
+    return { file: id, offset, length, recordBytes };
   }
 }
 
-/** Returns the committed part of a file's content. Throws if that part is missing or damaged. */
-export function verifiedContent({ id, bytes, checksum }: ValueFile, content: Buffer | undefined): Buffer {
-  if (content === undefined) throw new Error(`corruption: ${nameOf(id)} is missing`);
-  const committed = content.subarray(0, bytes);
-  if (committed.length === bytes && crc32c(committed) === checksum) return committed;
-  throw new Error(`corruption: ${nameOf(id)} does not match its checksum`);
+/** Returns the committed part of a file's content, or undefined if that part is missing or damaged. */
+export function verifiedContent({ bytes, checksum }: ValueFile, content: Buffer | undefined): Buffer | undefined {
+  const committed = content?.subarray(0, bytes);
+  return committed?.length === bytes && crc32c(committed) === checksum ? committed : undefined;
 }
 
 export function listingKey(id: number): string {

@@ -5,8 +5,8 @@
 import { read, readSync } from 'node:fs';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { damagedRecord } from './store-failures.js';
-import { keyOfEntry, pointerIn, recordOfEntry, type ValuePointer } from './value-entry.js';
+import { isUnreadableSector } from './store-failures.js';
+import type { EntryLocation } from './value-entry.js';
 import type { ValueFiles } from './value-files.js';
 
 /** A read that takes longer than this probably waited for the disk. */
@@ -31,41 +31,51 @@ export class ValueReader {
     private readonly monotonicMs: () => number = () => performance.now(),
   ) {}
 
-  /** Replaces each pointer in `stored` with the encoded record of the key at the same index. */
-  async resolve(keys: readonly string[], stored: (Uint8Array | undefined)[]): Promise<void> {
+  /** Returns the unverified entry at each location, or undefined if its file is missing, too short or unreadable there. */
+  async read(locations: readonly (EntryLocation | undefined)[]): Promise<(Buffer | undefined)[]> {
+    const entries = new Array<Buffer | undefined>(locations.length);
     const deferred: (() => Promise<void>)[] = [];
     let blockedMs = 0;
-    for (let index = 0; index < keys.length; index += 1) {
-      const pointer = pointerIn(stored[index]);
-      if (pointer === undefined) continue;
-      const [key, { length, offset }] = [keys[index]!, pointer];
-      const fd = this.#descriptorOf(key, pointer);
+    for (let index = 0; index < locations.length; index += 1) {
+      const location = locations[index];
+      const fd = location && this.#descriptorOf(location);
+      if (fd === undefined) continue;
+      const { length, offset } = location!;
       const entry = Buffer.allocUnsafe(length);
       if (this.#slowShare > SLOW_SHARE_MAX && ++this.#reads % PROBE_PERIOD !== 0) {
         deferred.push(async () => {
-          stored[index] = checkedRecord(
-            key,
-            pointer,
-            entry,
-            (await readInPool(fd, entry, 0, length, offset)).bytesRead,
-          );
+          const bytesRead = await readInPool(fd, entry, 0, length, offset).then((done) => done.bytesRead, nothingRead);
+          if (bytesRead === length) entries[index] = entry;
         });
         continue;
       }
       const startedMs = this.monotonicMs();
-      const bytesRead = readSync(fd, entry, 0, length, offset);
+      if (readNow(fd, entry, offset) === length) entries[index] = entry;
       const tookMs = this.monotonicMs() - startedMs;
-      stored[index] = checkedRecord(key, pointer, entry, bytesRead);
       this.#slowShare += SMOOTHING * (Number(tookMs > SLOW_READ_MS) - this.#slowShare);
       if ((blockedMs += tookMs) > STEP_MS) blockedMs = await nextIteration(0);
     }
     if (deferred.length > 0) await runLimited(deferred.values());
+    return entries;
   }
 
-  #descriptorOf(key: string, { file, offset, length }: ValuePointer): number {
-    if (offset + length <= (this.files.files.get(file)?.bytes ?? -1)) return this.files.handleOf(file)!.fd;
-    throw damagedRecord(key, 'it points outside the value files');
+  #descriptorOf({ file, offset, length }: EntryLocation): number | undefined {
+    return offset + length <= (this.files.files.get(file)?.bytes ?? -1) ? this.files.handleOf(file)?.fd : undefined;
   }
+}
+
+function readNow(fd: number, entry: Buffer, offset: number): number {
+  try {
+    return readSync(fd, entry, 0, entry.length, offset);
+  } catch (error) {
+    return nothingRead(error);
+  }
+}
+
+/** A sector that the disk cannot read damages its entries. Any other error fails the whole call. */
+function nothingRead(error: unknown): 0 {
+  if (isUnreadableSector(error)) return 0;
+  throw error;
 }
 
 /** Waits for all reads even if one fails, because the caller may close their files afterwards. */
@@ -75,14 +85,4 @@ async function runLimited(reads: IterableIterator<() => Promise<void>>): Promise
   };
   for (const result of await Promise.allSettled(Array.from({ length: POOL_READS_MAX }, worker)))
     if (result.status === 'rejected') throw result.reason;
-}
-
-function checkedRecord(key: string, pointer: ValuePointer, entry: Buffer, bytesRead: number): Uint8Array {
-  try {
-    if (bytesRead < entry.length) throw new Error('its value file is too short');
-    if (keyOfEntry(entry) !== key.toWellFormed()) throw new Error('its value file has another key at that position');
-    return recordOfEntry(entry, pointer);
-  } catch (cause) {
-    throw damagedRecord(key, cause);
-  }
 }

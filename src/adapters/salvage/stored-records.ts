@@ -2,18 +2,19 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import { decodeRecord } from '../disk/record-codec.js';
+import { decodeRecord, decodeStoredRecord } from '../disk/record-codec.js';
 import {
   ENTRY_HEAD_BYTES,
   entryAt,
   keyEndOf,
   keyOfEntry,
-  pointerIn,
   recordOfEntry,
-  type ValuePointer as EntryLocation,
+  type EntryLocation,
 } from '../disk/value-entry.js';
 import { VALUE_FILE_BYTES } from '../disk/value-files.js';
+import { pointerIn, recordAt } from '../disk/value-pointer.js';
 import { byteKey, textKey, type ByteKey } from './byte-keys.js';
 import { hasCode, isBadSector, numberedFiles, numberOf, readDamagedFile } from './damaged-file.js';
 
@@ -40,19 +41,15 @@ export class StoredRecords {
 
   /** `stored` is the key's value in LevelDB. */
   read(key: ByteKey, stored: Uint8Array): StoredRecord {
-    const pointer = pointerIn(stored);
+    const pointer = unlessMalformed(() => pointerIn(textKey(key), stored));
     const entry = pointer && this.#entryAt(pointer);
     const record = unlessMalformed(() =>
-      pointer === undefined
-        ? decodeRecord(stored)
-        : keyOfEntry(entry!) === textKey(key)
-          ? decodeRecord(recordOfEntry(entry!, pointer))
-          : undefined,
+      pointer === undefined ? decodeStoredRecord(stored) : recordAt(textKey(key), pointer, entry, decodeRecord),
     );
-    if (record !== undefined) return { record };
+    if (record !== undefined && !isDamaged(record)) return { record };
     const file = pointer === undefined ? '' : nameOf(pointer.file);
     this.unreadByFile.set(file, (this.unreadByFile.get(file) ?? 0) + 1);
-    return { unread: NO_BALLOT };
+    return { unread: record?.accepted ?? NO_BALLOT };
   }
 
   /** Finds records without the help of pointers, in the newest file first. */
@@ -69,7 +66,7 @@ export class StoredRecords {
 
   readUnlinked(found: UnlinkedEntry): ReplicaRecord | undefined {
     const entry = this.#entryAt(found);
-    return entry && unlessMalformed(() => decodeRecord(recordOfEntry(entry, found)));
+    return entry && unlessMalformed(() => decodeRecord(recordOfEntry(textKey(found.key), entry, found)));
   }
 
   close(): void {
@@ -98,7 +95,7 @@ function intactEntryAt(content: Buffer, file: number, offset: number): UnlinkedE
   const entry = entryAt(content, offset);
   if (keyEndOf(entry) >= length) return undefined;
   const location = { file, offset, length, recordBytes: VALUE_FILE_BYTES };
-  const record = unlessMalformed(() => decodeRecord(recordOfEntry(entry, location)));
+  const record = unlessMalformed(() => decodeRecord(recordOfEntry(keyOfEntry(entry), entry, location)));
   return record && { ...location, key: byteKey(keyOfEntry(entry)), accepted: record.accepted };
 }
 

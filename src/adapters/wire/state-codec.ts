@@ -34,7 +34,10 @@ const HAS_OWNER = 8;
 const BLIND = 16;
 const WEAK = 32;
 const HAS_INTENT = 64;
-const KNOWN_FLAGS = 127;
+/** Only a node's own disk holds such a state (docs/protocol.md rule 28). */
+const DAMAGED = 128;
+
+const NO_BYTES = new Uint8Array(0);
 
 const FLAGS_AT = 1;
 const VERSION_AT = 2;
@@ -55,8 +58,15 @@ export function encodeState(state: State): Uint8Array {
 
 /** Decodes a state from a private copy of `bytes`. Throws {@link CodecError} for malformed input. */
 export function decodeState(bytes: Uint8Array): State {
+  const state = decodeStoredState(bytes);
+  if (state.isDamaged) throw new CodecError('the encoded key state has unknown flags');
+  return state;
+}
+
+/** Like {@link decodeState}, but the state may be a damaged one. */
+export function decodeStoredState(bytes: Uint8Array): State {
   const state = fullState(bytes);
-  if (OpWindow.fromBytes(state.window.bytes) === undefined)
+  if (!state.isDamaged && OpWindow.fromBytes(state.window.bytes) === undefined)
     throw new CodecError("the key's stored list of recent operations is damaged");
   return state;
 }
@@ -74,7 +84,7 @@ function fullState(bytes: Uint8Array): State {
 }
 
 function windowlessState(bytes: Uint8Array): State {
-  if ((bytes[FLAGS_AT]! & HAS_INTENT) !== 0) return fullState(bytes);
+  if ((bytes[FLAGS_AT]! & (HAS_INTENT | DAMAGED)) !== 0) return fullState(bytes);
   const { version, value: lent, encoding, expiresAt, owner, blind, weak, windowFloor } = unpack(bytes);
   const value = lent && copyOf(lent);
   return new State({ version, value, encoding, expiresAt, owner, blind, weak, window: OpWindow.EMPTY, windowFloor });
@@ -106,7 +116,7 @@ export function stateBytes({ expiresAt, owner, hasValue, size, intent }: State):
 
 export function writeState(state: State, bytes: Uint8Array, start: number): void {
   if (state.packed !== null) return bytes.set(state.packed, start);
-  const { value, owner } = state;
+  const { owner, isDamaged } = state;
   bytes[start] = FORMAT;
   bytes[start + FLAGS_AT] = flagsOf(state);
   writeVersion(bytes, start + VERSION_AT, state.version);
@@ -118,8 +128,8 @@ export function writeState(state: State, bytes: Uint8Array, start: number): void
   }
   if (owner !== null) at = writeOwner(bytes, at, owner);
   if (state.intent !== null) at = writeIntent(bytes, at, state.intent);
-  at = writeBlock(bytes, at, state.window.bytes);
-  if (value !== null) writeBlock(bytes, at, value);
+  at = writeBlock(bytes, at, isDamaged ? NO_BYTES : state.window.bytes);
+  if (state.hasValue) writeBlock(bytes, at, isDamaged ? NO_BYTES : state.value!);
 }
 
 function pack(state: State): Uint8Array {
@@ -135,7 +145,6 @@ function unpack(bytes: Uint8Array): State {
   if (bytes.length < HEAD_BYTES) throw new CodecError('the encoded key state is truncated');
   if (bytes[0] !== FORMAT) throw new CodecError(`the encoded key state has unknown format ${bytes[0]}`);
   const flags = bytes[FLAGS_AT]!;
-  if ((flags & ~KNOWN_FLAGS) !== 0) throw new CodecError(`the encoded key state has unknown flags ${flags}`);
   let at = HEAD_BYTES;
   let expiresAt: Micros = 0;
   if ((flags & EXPIRES) !== 0) {
@@ -164,6 +173,7 @@ function unpack(bytes: Uint8Array): State {
     weak: (flags & WEAK) !== 0,
     windowFloor: readTime(bytes, FLOOR_AT),
     intent,
+    isDamaged: (flags & DAMAGED) !== 0,
   } as const;
   return new State(head, { bytes, windowAt, windowEnd, valueAt: hasValue ? windowEnd + LENGTH_BYTES : -1 });
 }
@@ -176,7 +186,8 @@ function flagsOf(state: State): number {
     (state.owner === null ? 0 : HAS_OWNER) |
     (state.intent === null ? 0 : HAS_INTENT) |
     (state.blind ? BLIND : 0) |
-    (state.weak ? WEAK : 0)
+    (state.weak ? WEAK : 0) |
+    (state.isDamaged ? DAMAGED : 0)
   );
 }
 

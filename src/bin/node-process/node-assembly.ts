@@ -18,7 +18,7 @@ import { systemClock } from '../../adapters/system/system-clock.js';
 import { defaultCacheBytes, memoryScale } from '../../adapters/system/machine-memory.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import type { Ballot, ProcessId } from '../../core/register/ballot.js';
-import { COUNTERFACTUAL_SHARE } from '../../core/defaults.js';
+import { COUNTERFACTUAL_SHARE, SCRUB_PERIOD_MS } from '../../core/defaults.js';
 import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/status/node-metrics.js';
 import { tokenIn } from '../../edge/http-authorization.js';
 import { readinessOf, startingReadiness, type NodeIdentity } from '../../edge/status/readiness.js';
@@ -40,7 +40,7 @@ import type { LoggedStore, Store } from '../../ports/store.js';
 import type { Tls } from '../../ports/tls.js';
 import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
-import { checkWireVersionFor, localNodeVersion, valueFilesAt } from './node-version.js';
+import { checkWireVersionFor, localNodeVersion, storeFormatAt } from './node-version.js';
 import { NodeDisk } from './node-disk.js';
 import { openNodeStore, type NodeStoreOptions } from './node-store.js';
 import { StartupReporter } from './startup-reporter.js';
@@ -195,8 +195,8 @@ export class NodeAssembly {
     const { self, topology, folder, log } = this.#options;
     const owner = { folder, cluster: topology.name, node: self.node };
     const dataFolder = await opened(this.#disk.withSpace(() => openDataFolder(owner)));
-    const valueFiles = valueFilesAt(() => this.#runningLinks?.versions.commonWireVersion);
-    const system = { clock: systemClock, random: systemRandom, valueFiles, ...this.#disk.storeOptions() };
+    const format = storeFormatAt(() => this.#runningLinks?.versions.commonWireVersion);
+    const system = { clock: systemClock, random: systemRandom, ...format, ...this.#disk.storeOptions() };
     const isOnlyCopy = Math.min(topology.replicas, topology.nodes.length) === 1;
     const wal = { frames: replayOf(replicationCodec), took: this.#changes.took, onFatal: this.#options.onFatal };
     const options = { ...system, ...wal, folder, log, isOnlyCopy };
@@ -284,6 +284,7 @@ export class NodeAssembly {
         activeMs: () => performance.eventLoopUtilization().active,
         bytesPerSecond: topology.rebalanceBytesPerSecond,
       },
+      scrubPeriodMs: SCRUB_PERIOD_MS,
       counterfactualShare: topology.counterfactuals ?? COUNTERFACTUAL_SHARE,
     });
   }

@@ -34,6 +34,7 @@ export interface NodeStoreOptions extends Pick<
   readonly space?: FreeSpace | undefined;
   readonly tuning?: LevelTuning | undefined;
   readonly valueFiles?: LevelStoreOptions['valueFiles'];
+  readonly recordHeaders?: LevelStoreOptions['recordHeaders'];
   /** Whether no other node has this node's keys. A truncated WAL then needs an operator's decision. */
   readonly isOnlyCopy?: boolean | undefined;
 }
@@ -55,11 +56,19 @@ export async function openNodeStore({
   space,
   tuning,
   valueFiles,
+  recordHeaders,
   isOnlyCopy = false,
   ...options
 }: NodeStoreOptions): Promise<WalStore> {
   const [storeFolder, logFolder, marker] = [join(folder, 'store'), join(folder, 'log'), join(folder, ACCEPT_LOSS_FILE)];
-  const store = await openProvisionalStore({ ...tuning, folder: storeFolder, compaction, valueFiles, mayConvert });
+  const store = await openProvisionalStore({
+    ...tuning,
+    folder: storeFolder,
+    compaction,
+    valueFiles,
+    recordHeaders,
+    mayConvert,
+  });
   const confirmStore = async (end: WalEnd): Promise<void> => {
     if (end === 'truncated' && isOnlyCopy && !exists(marker)) throw new TruncatedLog(logFolder, marker);
     if (end !== 'intact') options.log.warn({ folder: logFolder }, WAL_WARNINGS[end]);

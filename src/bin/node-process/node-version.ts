@@ -1,5 +1,11 @@
 import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
-import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN, type SoftwareVersion } from '../../core/wire-version.js';
+import {
+  supportsFeature,
+  WIRE_VERSION_MAX,
+  WIRE_VERSION_MIN,
+  type SoftwareVersion,
+  type WireFeature,
+} from '../../core/wire-version.js';
 import { StartFailure } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
 import type { NodeStoreOptions } from './node-store.js';
@@ -29,10 +35,15 @@ export function checkWireVersionFor({ layout, transactions }: MembershipConfig):
 }
 
 /**
- * A store starts to use value files only when every node is upgraded, so that an unfinished upgrade rolls back without
+ * A store starts to use value files or record headers only when every node has them, so that an unfinished upgrade rolls back without
  * a conversion. A node that is held at an older wire version converts its store back.
  */
-export function valueFilesAt(commonWireVersion: () => number | undefined): NodeStoreOptions['valueFiles'] {
-  if (!supportsFeature('valueFiles', localNodeVersion().wireVersion)) return 'remove';
-  return () => supportsFeature('valueFiles', commonWireVersion() ?? WIRE_VERSION_MIN);
+export function storeFormatAt(
+  commonWireVersion: () => number | undefined,
+): Pick<NodeStoreOptions, 'valueFiles' | 'recordHeaders'> {
+  const useOf = (feature: WireFeature): NodeStoreOptions['valueFiles'] =>
+    supportsFeature(feature, localNodeVersion().wireVersion)
+      ? () => supportsFeature(feature, commonWireVersion() ?? WIRE_VERSION_MIN)
+      : 'remove';
+  return { valueFiles: useOf('valueFiles'), recordHeaders: useOf('recordHeaders') };
 }

@@ -6,6 +6,7 @@ import type { Liveness } from '../peers/peer-liveness.js';
 import type { Layout } from '../members/rebalance-plan.js';
 import type { MemberStatus } from '../members/member-status.js';
 import type { OperationKind } from '../receipt.js';
+import type { DamageStats, ScrubStats } from './damage-stats.js';
 import type { CounterfactualTally } from './counterfactual-tally.js';
 import type { LiveLink, LivePolicy, LiveRepair, StalenessEstimate } from './live-sample.js';
 import type { TransactionStatus } from '../members/membership-config.js';
@@ -90,6 +91,8 @@ export interface NodeStats extends NodeState {
   readonly keys?: number | undefined;
   /** Undefined if the node's store has no files, as in the simulator. */
   readonly disk?: DiskStats | undefined;
+  readonly damage?: DamageStats | undefined;
+  readonly scrub?: ScrubStats | undefined;
 }
 
 /** Current disk use, and background compactions since startup. */

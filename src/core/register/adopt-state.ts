@@ -1,5 +1,6 @@
 /** Chooses the state that a coordinator builds on after a prepare round (docs/protocol.md rules 7a and 16). */
 import { compareBallots, maxBallot, NO_BALLOT, type Ballot } from './ballot.js';
+import { majority } from '../level.js';
 import type { Promised } from './peer-message.js';
 import { State } from './state.js';
 
@@ -13,21 +14,38 @@ export interface Seed {
 }
 
 /**
- * Returns the state with the highest accepted ballot. A last-writer-wins state has no operation history, so its
+ * Returns the intact state with the highest accepted ballot. A last-writer-wins state has no operation history, so its
  * deduplication cutoff (`windowFloor`) is raised. A state offered by repair (`seed`) counts only if it is newer than
  * every purged tombstone; otherwise it could resurrect a deleted value (scenario D5).
  */
 export function adopt(promises: readonly Promised[], seed?: Seed): { readonly accepted: Ballot; readonly base: State } {
-  let best = promises[0]!;
+  const best = highestIntact(promises)!;
   let maxOpTime = 0;
-  for (const promise of promises) {
-    if (compareBallots(promise.accepted, best.accepted) > 0) best = promise;
-    maxOpTime = Math.max(maxOpTime, promise.maxOpTime);
-  }
+  for (const promise of promises) maxOpTime = Math.max(maxOpTime, promise.maxOpTime);
   const floor = promises.reduce((highest, promise) => maxBallot(highest, promise.floor), NO_BALLOT);
   const isSeeded = seed !== undefined && compareBallots(seed.ballot, maxBallot(best.accepted, floor)) > 0;
   const { accepted, state } = isSeeded ? { accepted: seed.ballot, state: seed.state } : best;
   if (state === null) return { accepted: NO_BALLOT, base: State.absent(maxOpTime) };
   if (!state.blind) return { accepted, base: state };
   return { accepted, base: state.with({ blind: false, windowFloor: Math.max(state.windowFloor, maxOpTime) }) };
+}
+
+/**
+ * Whether a round may adopt the highest intact state (rule 28d). It may pass over a higher, damaged one only if so many
+ * replicas have promised without it that it cannot have had a majority.
+ */
+export function mayAdopt(promises: readonly Promised[], replicas: number): boolean {
+  const best = highestIntact(promises);
+  if (best === undefined) return false;
+  const without = promises.filter(({ accepted }) => compareBallots(accepted, best.accepted) <= 0).length;
+  return without === promises.length || replicas - without < majority(replicas);
+}
+
+function highestIntact(promises: readonly Promised[]): Promised | undefined {
+  let best: Promised | undefined;
+  for (const promise of promises) {
+    if (promise.state?.isDamaged === true) continue;
+    if (best === undefined || compareBallots(promise.accepted, best.accepted) > 0) best = promise;
+  }
+  return best;
 }

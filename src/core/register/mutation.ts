@@ -65,7 +65,7 @@ interface Applied {
   readonly outcomes: readonly Outcome[];
 }
 
-type Draft = { -readonly [Field in keyof StateFields]-?: StateFields[Field] };
+type Draft = { -readonly [Field in Exclude<keyof StateFields, 'isDamaged'>]-?: Required<StateFields>[Field] };
 
 /**
  * Applies operations to a key's state in order. A retried operation returns its recorded outcome and is not applied

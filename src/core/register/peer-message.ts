@@ -75,7 +75,7 @@ interface Found {
   readonly state: State | null;
 }
 
-/** The replica ignored the message because its disk is full (OVERLOADED), or it is in another epoch or stopping. */
+/** The replica ignored the message: its disk is full (OVERLOADED), its record is damaged (UNAVAILABLE) or its epoch differs. */
 interface Refused {
   readonly kind: 'refused';
   readonly code: 'OVERLOADED' | 'STALE_EPOCH' | 'UNAVAILABLE';

@@ -47,4 +47,4 @@ export type Step =
   | { readonly do: 'finish' };
 
 /** Why a proposer ended without its batch being chosen. */
-export type ProposerFailure = 'unavailable' | 'skew' | 'alarm' | 'timeout';
+export type ProposerFailure = 'unavailable' | 'skew' | 'alarm' | 'timeout' | 'damaged';

@@ -14,7 +14,8 @@ import {
   type Micros,
   type ProcessId,
 } from './ballot.js';
-import { adopt } from './adopt-state.js';
+import { adopt, mayAdopt } from './adopt-state.js';
+import { isDamaged } from './damaged-record.js';
 import { countBits, majority } from '../level.js';
 import { applyOperations, writesValue, type Outcome } from './mutation.js';
 import type { Promised, ReplyOrSilence } from './peer-message.js';
@@ -24,6 +25,9 @@ import { SeenBallots, type Skew } from './seen-ballots.js';
 import { State } from './state.js';
 
 type Phase = 'idle' | 'preparing' | 'accepting' | 'chosen' | 'finished';
+
+/** A replica that meets a damaged record fetches a copy at once, so a repeated round usually succeeds. */
+const DAMAGED_ROUNDS_MAX = 4;
 
 export class Proposer {
   readonly #options: ProposerOptions;
@@ -44,6 +48,9 @@ export class Proposer {
   #superseded = 0;
   #refused = 0;
   #unreachable = 0;
+  /** A bitmask of the replicas that refused because their record is damaged (rule 28a). */
+  #damaged = 0;
+  #damagedRounds = 0;
   #unheard = 0;
   readonly #seen: SeenBallots;
   /** The competing ballot that this attempt's ballot must exceed. */
@@ -183,6 +190,7 @@ export class Proposer {
       case 'alarm':
         return this.#fail('alarm');
       default:
+        if (reply.kind === 'refused' && reply.code === 'UNAVAILABLE') this.#damaged |= bit;
         this.#refused |= bit;
     }
     return this.#phase === 'preparing' ? this.#afterPromise(now) : this.#afterAccept();
@@ -219,7 +227,7 @@ export class Proposer {
 
   #afterPromise(now: Micros): Step | undefined {
     const promises = this.#promises.filter((promise) => promise !== undefined);
-    const { replicas, requiredReplica, seed } = this.#options;
+    const { replicas, requiredReplica } = this.#options;
     const needed = this.#options.promises ?? majority(replicas.length);
     const required =
       this.#newer |
@@ -231,11 +239,20 @@ export class Proposer {
       const isLost = replicas.length - countBits(this.#refused) < needed || (this.#refused & missing) !== 0;
       return isLost ? this.#onRoundLost() : undefined;
     }
-    const { accepted, base } = adopt(promises, seed);
+    return mayAdopt(promises, replicas.length) ? this.#adopt(promises, now) : this.#awaitIntactState();
+  }
+
+  #awaitIntactState(): Step | undefined {
+    if ((this.#promisedMask | this.#refused) !== this.#everyone) return undefined;
+    return (this.#refused & ~this.#unreachable & ~this.#damaged) === 0 ? this.#onDamage() : this.#onRoundLost();
+  }
+
+  #adopt(promises: readonly Promised[], now: Micros): Step {
+    const { accepted, base } = adopt(promises, this.#options.seed);
     this.#base = accepted;
     this.#apply(base, this.#ballot, this.#nextOwner(), now);
     if (this.#isBackdated && this.writesValue) return this.#retry(this.#unreachable);
-    const agreed = promises.every((promise) => sameBallot(promise.accepted, accepted));
+    const agreed = promises.every((promise) => sameBallot(promise.accepted, accepted) && !isDamaged(promise));
     // If a last-writer-wins write was skipped as outdated, still run the accept round: a replica may hold that write
     // under a higher ballot than the current value's.
     const supersedes = this.#outcomes.some((outcome) => outcome.kind === 'applied' && outcome.superseded === true);
@@ -292,6 +309,7 @@ export class Proposer {
     this.#superseded = 0;
     this.#refused = 0;
     this.#unreachable = 0;
+    this.#damaged = 0;
     this.#seen.attemptBegins();
   }
 
@@ -318,7 +336,12 @@ export class Proposer {
   }
 
   #onRoundLost(): Step {
-    return this.#isMajorityLost(this.#unreachable) ? this.#fail('unavailable') : this.#retry(this.#unreachable);
+    if (this.#isMajorityLost(this.#unreachable)) return this.#fail('unavailable');
+    return this.#isMajorityLost(this.#damaged | this.#unreachable) ? this.#onDamage() : this.#retry(this.#unreachable);
+  }
+
+  #onDamage(): Step {
+    return (this.#damagedRounds += 1) < DAMAGED_ROUNDS_MAX ? this.#retry(this.#unreachable) : this.#fail('damaged');
   }
 
   /**

@@ -47,7 +47,7 @@ function voteViolation(before: ReplicaRecord, after: ReplicaRecord, floor: Ballo
     return 'accept-exceeds-floor';
   if (advance > 0 && compareBallots(after.accepted, before.promised) < 0) return 'accept-keeps-promise';
   // A vote that keeps the ballot reuses the state object, so no bytes need comparing.
-  if (advance === 0 && after.state !== before.state) return 'one-state-per-ballot';
+  if (advance === 0 && after.state !== before.state && before.state?.isDamaged !== true) return 'one-state-per-ballot';
   if (compareBallots(after.promised, before.promised) < 0) return 'promised-never-decreases';
   return after.maxOpTime < before.maxOpTime ? 'max-op-time-never-decreases' : undefined;
 }
@@ -63,4 +63,9 @@ function purgeViolation({ promised, accepted, state, maxOpTime }: ReplicaRecord,
   const exceedsFloor =
     compareBallots(promised, floor) > 0 || compareBallots(accepted, floor) > 0 || maxOpTime > floor.time;
   return exceedsFloor ? 'floor-covers-purged-record' : undefined;
+}
+
+/** Describes a record for the log, without its value. */
+export function factsOf({ promised, accepted, state, maxOpTime }: ReplicaRecord): object {
+  return { promised, accepted, hasState: state !== null, maxOpTime };
 }

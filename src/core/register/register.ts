@@ -13,6 +13,7 @@ import {
   type Micros,
 } from './ballot.js';
 import { sameState, type State } from './state.js';
+import { sameVersion } from './version.js';
 
 /** The node asserts the invariants that are named here whenever it replaces a record (record-invariants.ts). */
 export interface ReplicaRecord {
@@ -24,8 +25,8 @@ export interface ReplicaRecord {
    */
   readonly accepted: Ballot;
   /**
-   * Null if and only if nothing was accepted (`state-has-ballot`). On a voter, it changes only with `accepted`
-   * (`one-state-per-ballot`). A value or an intent is never purged (`purge-removes-only-tombstones`).
+   * Null if and only if nothing was accepted (`state-has-ballot`). On a voter, it changes only with `accepted`, or from
+   * damaged to intact (`one-state-per-ballot`). A value or an intent is never purged (`purge-removes-only-tombstones`).
    */
   readonly state: State | null;
   /**
@@ -135,11 +136,7 @@ export function accept(
   skewEvidence?: SkewEvidence,
 ): Changed | Unchanged | Nack | ClockSkew | Alarm {
   const record = atFloor(before, context.floor);
-  if (record.state !== null && sameBallot(ballot, record.accepted)) {
-    return sameState(record.state, state)
-      ? { kind: 'unchanged' }
-      : { kind: 'alarm', reason: 'protocol violation: two different states of one key have the same ballot' };
-  }
+  if (record.state !== null && sameBallot(ballot, record.accepted)) return acceptAgain(record, record.state, state);
   const refusal = refuseBallot(record, ballot, context, skewEvidence);
   if (refusal !== null) return refusal;
   if (
@@ -151,6 +148,13 @@ export function accept(
   }
   const maxOpTime = Math.max(record.maxOpTime, state.opTimeMax);
   return { kind: 'changed', record: { promised: ballot, accepted: ballot, state, maxOpTime } };
+}
+
+/** Handles an accept of the ballot that the record has. It restores a damaged state, and keeps the promise (rule 28c). */
+function acceptAgain(record: ReplicaRecord, held: State, state: State): Changed | Unchanged | Alarm {
+  if (!(held.isDamaged ? sameVersion(held.version, state.version) : sameState(held, state)))
+    return { kind: 'alarm', reason: 'protocol violation: two different states of one key have the same ballot' };
+  return held.isDamaged ? { kind: 'changed', record: { ...record, state } } : { kind: 'unchanged' };
 }
 
 /** The largest ballot this record has promised or accepted. */

@@ -31,6 +31,8 @@ export interface StateFields {
   readonly windowFloor: Micros;
   /** The lock of a transaction, if the key has one. */
   readonly intent?: Intent | null;
+  /** True if the disk has lost the value, the pending value and the window. The other fields are still known (rule 28). */
+  readonly isDamaged?: boolean;
 }
 
 /** A key's encoded state, with the byte offsets of its deduplication window and value. */
@@ -44,6 +46,8 @@ interface PackedState {
 
 type Head = Omit<StateFields, 'value' | 'window'>;
 
+const CONTENT_LOST = 'the content of a damaged record was read';
+
 export class State implements StateFields {
   readonly version: Version;
   readonly encoding: ValueEncoding;
@@ -53,6 +57,8 @@ export class State implements StateFields {
   readonly weak: boolean;
   readonly windowFloor: Micros;
   readonly intent: Intent | null;
+  /** A damaged state throws when its value or window is read, so that it can never pass for an empty one. */
+  readonly isDamaged: boolean;
   // Once the state is encoded, `#value` and `#window` are cleared and their getters return views into the encoded
   // bytes.
   #value: Uint8Array | null = null;
@@ -73,6 +79,7 @@ export class State implements StateFields {
     this.weak = fields.weak;
     this.windowFloor = fields.windowFloor;
     this.intent = fields.intent ?? null;
+    this.isDamaged = fields.isDamaged === true;
     if (packed !== undefined) this.keepPacked(packed);
     else {
       this.#value = fields.value!;
@@ -81,11 +88,13 @@ export class State implements StateFields {
   }
 
   get value(): Uint8Array | null {
+    if (this.isDamaged) throw new Error(CONTENT_LOST);
     if (this.#value === null && this.#valueAt >= 0) this.#value = this.#packed!.subarray(this.#valueAt);
     return this.#value;
   }
 
   get window(): OpWindow {
+    if (this.isDamaged) throw new Error(CONTENT_LOST);
     return this.#window ?? new OpWindow(this.#packed!.subarray(this.#windowAt, this.#windowEnd));
   }
 
@@ -157,7 +166,7 @@ export class State implements StateFields {
 
   /** An upper bound on the time of every operation applied to this state, including evicted ones. */
   get opTimeMax(): Micros {
-    return Math.max(this.windowFloor, this.window.latest);
+    return this.isDamaged ? this.windowFloor : Math.max(this.windowFloor, this.window.latest);
   }
 
   /** Whether a transaction may have committed a write that this state does not show yet. */

@@ -25,6 +25,8 @@ export function expectsWrite(
   operations: readonly Operation[],
   context: OwnerWriteContext,
 ): boolean {
+  // A damaged record predicts nothing. If an operation writes after all, the round prepares again (rule 24c).
+  if (record.state?.isDamaged === true) return false;
   const base = record.state ?? State.absent(record.maxOpTime);
   const { outcomes } = applyOperations(base, operations, { ...context, ballot: record.accepted, owner: null });
   return outcomes.some(writesValue);

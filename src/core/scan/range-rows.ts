@@ -20,11 +20,11 @@ export interface RangeRow {
   readonly key: string;
   readonly accepted: Ballot;
   readonly status: RowStatus;
-  /** Null unless the row is live and this replica was chosen to send the value. */
+  /** Null unless the row is live, and this replica has an intact value and was chosen to send it. */
   readonly content: RowContent | null;
 }
 
-/** A row before expiry is judged: every row with a value is `live` and has its content. */
+/** A row before expiry is judged: every row with a value is `live`, and has its content unless that is damaged. */
 export interface StoredRow extends RangeRow {
   /** 0 if the row never expires. */
   readonly expiresAt: Micros;
@@ -88,7 +88,7 @@ export function storedRowOf(key: string, { accepted, state }: ReplicaRecord): St
   const bytes = utf8Length(key) + state.valueLength;
   if (state.hasPendingWrite) return { key, accepted, status: 'pending', content: null, expiresAt: 0, bytes };
   if (!state.hasValue) return { key, accepted, status: 'deleted', content: null, expiresAt: 0, bytes };
-  return { key, accepted, status: 'live', content: state, expiresAt: state.expiresAt, bytes };
+  return { key, accepted, status: 'live', content: state.isDamaged ? null : state, expiresAt: state.expiresAt, bytes };
 }
 
 /** Returns an upper bound on the encoded size of the rows. */

@@ -48,6 +48,8 @@ interface Generation {
 }
 
 export class PendingChanges {
+  /** Whether any record that was added is a damaged one, as replaying a write on a damaged record produces. */
+  hasHadDamage = false;
   /** The oldest set of unflushed records. It is the same object as `#newest` unless a checkpoint is running. */
   #oldest: Generation;
   #newest: Generation;
@@ -177,6 +179,7 @@ export class PendingChanges {
     this.#newest.isEmpty = false;
     if (overwrites !== true && record !== null) added.add(key);
     if (hasLargeValue(record)) large.add(key);
+    if (record?.state?.isDamaged === true) this.hasHadDamage = true;
     if (record === null) {
       records.delete(key);
       removed.add(key);

@@ -84,6 +84,10 @@ export class WalStore implements LoggedStore {
     return this.#deps.log.unflushedBytes;
   }
 
+  get mayBeDamaged(): boolean {
+    return this.#deps.store.mayBeDamaged === true || this.#deps.pending.hasHadDamage;
+  }
+
   get position(): number {
     return this.#deps.log.durable;
   }

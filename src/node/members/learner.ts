@@ -335,8 +335,9 @@ export class Learner {
 
   #handOff(peer: string, key: string, done: (isGiven: boolean) => void): void {
     const { context, keyRepair } = this.#deps;
-    context.replica.durable(key, ({ accepted, state }) => {
-      if (state === null) return done(true);
+    context.replica.readable(key, ({ accepted, state }) => {
+      // The other replicas have settled the key, so a damaged record can only be a write that they never had.
+      if (state === null || state.isDamaged) return done(true);
       keyRepair.handOff(peer, key, { ballot: accepted, state }, (isThere) => {
         if (!isThere) return done(false);
         const late = { ...repairAccept(context.clock, key, accepted, state), base: NO_BALLOT };

@@ -1,4 +1,5 @@
 /** Finds the record of a key that a majority of its voters agrees on (docs/protocol.md rule 18c). */
+import { isDamaged } from '../../core/register/damaged-record.js';
 import { majority } from '../../core/level.js';
 import { isNone, sameBallot } from '../../core/register/ballot.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
@@ -36,8 +37,8 @@ export function majorityRecord(
     const others = replicas.filter((replica) => replica !== context.self.node && context.links.canSend(replica));
     const agreeing: Inspection[] = [];
     // A key with no record never counts as agreed. For such a key, the consensus round below writes a tombstone that
-    // the replicas can agree on.
-    const isSettledLocally = !isNone(accepted) && sameBallot(promised, accepted);
+    // the replicas can agree on. It also replaces a damaged record.
+    const isSettledLocally = !isNone(accepted) && sameBallot(promised, accepted) && !isDamaged({ state });
     let isDone = false;
     const judge = (haveAllAnswered: boolean): void => {
       const isSettled = isSettledLocally && agreeing.length + 1 >= majority(replicas.length);

@@ -1,7 +1,9 @@
 /**
  * Handles membership and catch-up requests from peers. Most other repair requests are declined until this node votes.
  */
+import { isDamaged } from '../../core/register/damaged-record.js';
 import { SLOW_START_MS } from '../../core/defaults.js';
+import { NO_BALLOT } from '../../core/register/ballot.js';
 import { inspect } from '../../core/repair/tombstone-gc.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
 import type { MemberRequest, RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
@@ -107,7 +109,8 @@ export class MembershipHandler {
           });
         return done({ kind: 'ahead', ...trees.ahead(request.after), floor: context.replica.floor });
       case 'record':
-        if (!request.settled) return context.replica.durable(request.key, replyWithRecord(done));
+        if (!request.settled)
+          return context.replica.durable(request.key, (record) => replyWithRecord(done)(offered(record)));
         if (members.votes) return majorityRecord(this.deps, request.key, replyWithRecord(done));
         return done({ kind: 'declined', reason: members.memberStatus.reason });
       case 'inspect':
@@ -120,6 +123,14 @@ export class MembershipHandler {
         else done({ kind: 'declined', reason: members.memberStatus.reason });
     }
   }
+}
+
+/**
+ * A replica has no copy to offer of a damaged record. The requester changes nothing then, so two damaged replicas never
+ * wait for each other, and a key that is lost does not keep a node from starting (rule 28e).
+ */
+function offered(record: TransferredRecord): TransferredRecord {
+  return isDamaged(record) ? { accepted: NO_BALLOT, state: null, maxOpTime: record.maxOpTime } : record;
 }
 
 function replyWithRecord(done: Done): (record: TransferredRecord | undefined) => void {

@@ -1,7 +1,8 @@
 /**
  * Creates, starts and stops a node's background tasks: anti-entropy, hinted handoff, expiry, tombstone collection, the
- * conflict ledger and policy changes.
+ * conflict ledger, policy changes, the scrub and the repair of damaged records.
  */
+import { isDamaged } from '../../core/register/damaged-record.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { AcceptMessage } from '../../core/register/peer-message.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -18,6 +19,8 @@ import type { MetadataCodec } from '../../ports/codecs.js';
 import type { Store, SummaryChange } from '../../ports/store.js';
 import { AntiEntropy } from './anti-entropy.js';
 import type { Acknowledged } from '../live/counterfactual-sampler.js';
+import { DamageRepair } from './damage-repair.js';
+import { Scrubber } from './scrubber.js';
 import { answerStream } from './stream-source.js';
 import { answerRecent } from './recent-listing.js';
 import { TransferThrottle, type TransferLimits } from './transfer-throttle.js';
@@ -48,7 +51,8 @@ interface BackgroundDeps {
   readonly acknowledgedOf: (key: string) => Acknowledged;
   /** Returns the number of client requests served so far, as coordinator or replica. */
   readonly calls: () => number;
-  readonly transferLimits: TransferLimits | undefined;
+  readonly transferLimits?: TransferLimits | undefined;
+  readonly scrubPeriodMs?: number | undefined;
   /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
   readonly onPolicyState: (policyState: PolicyState) => void;
   /** Called if the store cannot be read. */
@@ -69,6 +73,8 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
   readonly keyRepair: KeyRepair;
   readonly #antiEntropy: AntiEntropy;
   readonly policy: PolicyManager;
+  readonly damage: DamageRepair;
+  readonly scrubber: Scrubber;
   /** The tasks, in the order in which they are started and stopped. */
   readonly #tasks: readonly { start(): void; stop(): void }[];
 
@@ -96,7 +102,17 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
       antiEntropy,
       onPolicyState,
     });
-    this.#tasks = [this.#sweeper, antiEntropy, hints, this.#ledger, this.#collector, this.policy];
+    const repair = new DamageRepair({ context, store, keyRepair, onFound: () => this.scrubber.damageFound() });
+    this.damage = repair;
+    const scrubber = new Scrubber({
+      context,
+      store,
+      repair,
+      records: () => trees.records,
+      periodMs: deps.scrubPeriodMs,
+    });
+    this.scrubber = scrubber;
+    this.#tasks = [this.#sweeper, antiEntropy, hints, this.#ledger, this.#collector, this.policy, repair, scrubber];
   }
 
   /** Starts the tasks. Called when this node becomes a voter. */
@@ -117,6 +133,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     const { key, before, after } = change;
     if (before.accepted !== after.accepted)
       this.#ledger.changed(change, this.#watermarks.until(ring.replicasOf(key), context.self.node));
+    if (isDamaged(before)) this.damage.changed(change);
     this.trees.trackAhead(key, after);
     this.ownerWriteApplied(change);
   }
@@ -131,6 +148,14 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     context.intents.changed(step);
     if (this.#watermarks.accepted(after.accepted.time, from === context.self.node ? null : from))
       context.replica.writeMetadata(watermarksEntry(this.#watermarks));
+  }
+
+  damaged(key: string): void {
+    this.damage.found(key);
+  }
+
+  fetchCopy(key: string, done: () => void): void {
+    this.damage.fetchCopy(key, () => done());
   }
 
   summarize(): SummaryChange | undefined {
@@ -150,6 +175,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
   linkUp(peer: string): void {
     this.policy.exchange(peer);
     this.#hints.drain(peer);
+    this.damage.retry();
     // A restarted peer compares Merkle trees itself to catch up, so starting anti-entropy here too would repair each
     // key twice.
     if (!this.#deps.context.links.isCold(peer)) this.#antiEntropy.prioritize(peer);

@@ -56,6 +56,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
    */
   changed({ key, before, after, base }: RecordChange, settledUntil: number): void {
     if (before.state === null || after.state === null || before.accepted === after.accepted) return;
+    if (before.state.isDamaged) return;
     if (base !== undefined && (!sameBallot(base, before.accepted) || this.#reordered.has(key)))
       this.reordered({ key, ballot: after.accepted, state: after.state, base });
     const evidence = { settledUntil, base: base ?? null, isLive: base !== undefined };
@@ -68,7 +69,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
    * concurrent.
    */
   late({ key, ballot, state }: AcceptMessage, { accepted, state: winner }: ReplicaRecord): void {
-    if (winner === null) return;
+    if (winner === null || winner.isDamaged) return;
     const evidence = { settledUntil: 0, base: null, isLive: true };
     this.#judge(key, { ballot, state }, { ballot: accepted, state: winner }, evidence);
   }

@@ -29,11 +29,8 @@ export class KeyRepair {
 
   /** Sends the local record to a peer. `done` receives true if the peer ends up with that record or a newer one. */
   push(peer: string, key: string, done: (isRepaired: boolean) => void): void {
-    this.context.replica.durable(key, ({ accepted, state }) => {
-      if (state === null) {
-        done(true);
-        return;
-      }
+    this.context.replica.readable(key, ({ accepted, state }) => {
+      if (state === null || state.isDamaged) return done(state === null);
       if (holdsData(state) && this.context.space.isFullAt(peer) && !isClusterMetadata(key)) return done(false);
       const message = repairAccept(this.context.clock, key, accepted, state);
       requestFromReplica(this.context, peer, message, (reply) => {

@@ -73,6 +73,11 @@ export class MerkleIndex {
     return this.#scanned;
   }
 
+  /** An estimate of the number of stored records. */
+  get records(): number {
+    return this.#index.size;
+  }
+
   /** Restores or builds the Merkle trees for all key ranges, including empty ones. */
   start(): void {
     const { ring, store } = this.#deps;

@@ -22,6 +22,10 @@ export abstract class PeriodicTask<Deps extends { readonly context: CoordinatorC
   /** Cancels the next run. Operations in flight finish normally. */
   stop(): void {
     this.isStopped = true;
+    this.cancelNext();
+  }
+
+  protected cancelNext(): void {
     this.#timer?.cancel();
   }
 

@@ -25,7 +25,8 @@ export function answerStream(
     let [bytes, scanned, scannedValues] = [0, 0, 0];
     for (const { key, record } of entries) {
       const { accepted, state, maxOpTime } = record;
-      if (state !== null && wanted.has(ring.arcOf(key).group)) {
+      // The copy may be incomplete (rule 18h), so a damaged record is left to the step that settles the keys.
+      if (state !== null && !state.isDamaged && wanted.has(ring.arcOf(key).group)) {
         bytes += transferBytes(key, record);
         if (bytes > bytesMax && records.length > 0) break;
         records.push({ key, accepted, state, maxOpTime });

@@ -3,6 +3,7 @@
  * 6). Each replica computes the new state from the operation, and appends the batch of operations to its write-ahead
  * log.
  */
+import { isDamaged, replayOnDamaged } from '../../core/register/damaged-record.js';
 import { sameBallot, successor, type Ballot, type ProcessId } from '../../core/register/ballot.js';
 import {
   applyOwnerWrite,
@@ -54,7 +55,8 @@ export class OwnerPath {
    */
   own(key: string, terms: OwnerTerms, context: OwnerWriteContext): OwnWrite | undefined {
     const entry = this.#parentOf(key, terms.operation);
-    if (entry === undefined || ownerBallot(entry.record, terms) === undefined) return undefined;
+    if (entry === undefined || isDamaged(entry.record) || ownerBallot(entry.record, terms) === undefined)
+      return undefined;
     const { accepted: parent } = entry.record;
     const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context);
     if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
@@ -172,6 +174,7 @@ export class OwnerPath {
   ): NewRecord | undefined {
     const { key, parent, operation } = message;
     if (!sameBallot(entry.record.accepted, parent)) return undefined;
+    if (isDamaged(entry.record)) return undefined;
     const ownerWriteApplied = applyOwnerWrite(entry.record, operation, context);
     if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
       return undefined;
@@ -212,8 +215,10 @@ export function replayOf(codec: OwnerWriteCodec): FrameReplay {
       for (const { key, parent, operation } of messages) {
         const record = made.get(key) ?? recordOf(key);
         if (record === undefined || !sameBallot(record.accepted, parent)) continue;
-        const ownerWriteApplied = applyOwnerWrite(record, operation, context);
-        if (ownerWriteApplied !== undefined) made.set(key, ownerWriteApplied.record);
+        const after = isDamaged(record)
+          ? replayOnDamaged(record, operation, context)
+          : applyOwnerWrite(record, operation, context)?.record;
+        if (after !== undefined) made.set(key, after);
       }
       return Array.from(made, ([key, record]) => ({ key, record }));
     },

@@ -3,6 +3,7 @@
  * and otherwise from the store. Reading through a LevelDB iterator costs several times as much.
  */
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import { storedRowOf, type StoredRow } from '../../core/scan/range-rows.js';
@@ -72,7 +73,7 @@ export class RangeLoader {
   #decode(key: string, withValues: boolean): StoredRow | undefined {
     const cached = this.options.cache.get(key, withValues ? 'windowless' : 'lent');
     const row = cached?.commit === 0 ? storedRowOf(key, cached.record) : undefined;
-    if (row !== undefined && withValues) this.options.rows.offer(row);
+    if (row !== undefined && withValues && !isDamaged(cached!.record)) this.options.rows.offer(row);
     return row;
   }
 
@@ -90,6 +91,8 @@ export class RangeLoader {
       filled?.(error === null ? page : undefined);
       if (error !== null) return done(error, NO_ROWS);
       if (isRepeated && withValues) this.#warm(page.entries);
+      // Loading a damaged record starts its repair.
+      for (const { key, record } of page.entries) if (isDamaged(record)) this.options.loader.prefetch(key);
       const entries = page.entries.slice(0, limit);
       const rows = entries.map(({ key, record }) => storedRowOf(key, record)).filter((row) => row !== undefined);
       done(null, { rows, through: page.entries.length > limit ? entries.at(-1)!.key : page.through });

@@ -1,6 +1,7 @@
 /** A read-through cache of a node's records. Concurrent misses for the same key share one disk read. */
 import { LOAD_BATCH_MAX } from '../../core/defaults.js';
 import type { Ballot } from '../../core/register/ballot.js';
+import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { TransientMap } from '../../core/transient-map.js';
 import type { Clock } from '../../ports/clock.js';
@@ -12,6 +13,7 @@ interface RecordLoaderOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly cache: RecordTable;
+  readonly onDamaged?: (key: string) => void;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -97,6 +99,7 @@ export class RecordLoader {
   #onLoaded(key: string, record: ReplicaRecord | undefined): void {
     const entry: CachedRecord = { record: record ?? this.#empty(), commit: 0 };
     this.#cache.set(key, entry.record);
+    if (isDamaged(record)) this.#options.onDamaged?.(key);
     // Look the key up for each callback, because an earlier one may have changed or evicted it. A callback that
     // requests the key again joins this same list, since a second disk read could return a stale record.
     for (const use of this.#loading.get(key) ?? []) use(this.#cache.get(key) ?? entry);

@@ -17,6 +17,10 @@ export interface RecordWatcher {
   late(message: AcceptMessage, record: ReplicaRecord): void;
   /** Called when any write arrives that the replica already has, or rejects for a higher ballot. */
   reordered?(message: AcceptMessage): void;
+  /** Called when the store returns a damaged record. */
+  damaged?(key: string): void;
+  /** Asks the other replicas for a copy of a damaged record, and calls `done` whether or not one replaced it. */
+  fetchCopy?(key: string, done: () => void): void;
   /** Called once per commit, which holds exactly the changes reported since the last call. */
   summarize?(): SummaryChange | undefined;
 }

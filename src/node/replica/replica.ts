@@ -13,10 +13,10 @@ import {
   type ProcessId,
 } from '../../core/register/ballot.js';
 import { violated } from '../../core/invariants.js';
+import { DAMAGED, isDamaged } from '../../core/register/damaged-record.js';
 import { lwwState } from '../../core/register/mutation.js';
 import type { Operation } from '../../core/register/operation.js';
 import { collect } from '../../core/repair/tombstone-gc.js';
-import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import {
   ACCEPTED,
   SAME,
@@ -36,7 +36,7 @@ import {
   type ReplicaRecord,
   type ReplicaContext,
 } from '../../core/register/register.js';
-import { floorViolation, recordViolation, type ChangeCause } from '../../core/register/record-invariants.js';
+import { factsOf, floorViolation, recordViolation, type ChangeCause } from '../../core/register/record-invariants.js';
 import type { GetRequest } from '../../core/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
@@ -46,21 +46,14 @@ import type { LoggedStore, MetadataChange, StoreBatch } from '../../ports/store.
 import { floorEntry } from './persistent-metadata.js';
 import { CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
-import { KeyOrderCache } from './key-order-cache.js';
+import { AcceptorContext } from './acceptor-context.js';
 import { RangeLoader } from './range-loader.js';
-import { RowCache } from './row-cache.js';
+import { scanCaches } from './scan-caches.js';
 import { OwnerPath } from './owner-path.js';
 import { RecordTable, type CachedRecord } from '../records/record-table.js';
 import type { RecordStep, RecordWatcher } from './record-watcher.js';
 import { RecordLoader } from './record-loader.js';
 import type { ReplySink } from '../peers/pending-replies.js';
-
-/** The memory for the key order of scanned ranges, relative to the record cache. It is part of the JavaScript heap. */
-const KEY_ORDER_SHARE = 1 / 8;
-const KEY_ORDER_BYTES_MAX = 256 * 1024 * 1024;
-/** Decoded rows are objects that the garbage collector must trace, so their cache stays small. */
-const ROW_CACHE_SHARE = 1 / 8;
-const ROW_CACHE_BYTES_MAX = 64 * 1024 * 1024;
 
 interface ReplicaOptions {
   readonly self: ProcessId;
@@ -105,9 +98,9 @@ export class Replica {
     this.#floor = options.floor;
     this.created = new CreatedKeys(options.createdKeysMax);
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
-    this.#registers = new RecordLoader({ ...options, cache }, () => emptyRecord(this.#floor));
-    const order = new KeyOrderCache(Math.min(options.cacheBytesMax * KEY_ORDER_SHARE, KEY_ORDER_BYTES_MAX));
-    const rows = new RowCache(Math.min(options.cacheBytesMax * ROW_CACHE_SHARE, ROW_CACHE_BYTES_MAX));
+    const onDamaged = (key: string): void => this.#watcher.damaged?.(key);
+    this.#registers = new RecordLoader({ ...options, cache, onDamaged }, () => emptyRecord(this.#floor));
+    const { order, rows } = scanCaches(options.cacheBytesMax);
     this.ranges = new RangeLoader({ ...options, cache, order, rows, loader: this.#registers });
     const onDurable = (batch: StoreBatch): void => {
       order.committed(batch);
@@ -129,7 +122,7 @@ export class Replica {
       assertVote: (key, before, after) => this.#assertChange('vote', key, before, after),
       ownerWriteApplied,
     });
-    this.#context = new Context(options.clock, () => this.#floor);
+    this.#context = new AcceptorContext(options.clock, () => this.#floor);
   }
 
   /** Sets the observer of record changes. Must be called before the first request. */
@@ -160,11 +153,16 @@ export class Replica {
   /** Handles a prepare, accept or read from a local or remote coordinator. Replies once the result is durable. */
   handle(message: PeerMessage, sink: ReplySink, token: number, from = this.#options.self.node): void {
     const entry = this.#registers.cached(message.key);
-    if (entry !== undefined) this.#answer(entry, this.#apply(message, entry, from), sink, token);
-    else
-      this.#registers.fetch(message.key, (fetched) => {
-        this.#answer(fetched, this.#apply(message, fetched, from), sink, token);
-      });
+    if (entry !== undefined) this.#handle(entry, message, sink, token, from);
+    else this.#registers.fetch(message.key, (fetched) => this.#handle(fetched, message, sink, token, from));
+  }
+
+  #handle(entry: CachedRecord, message: PeerMessage, sink: ReplySink, token: number, from: string): void {
+    const reply = this.#apply(message, entry, from);
+    if (reply !== DAMAGED || message.kind !== 'read') return this.#answer(entry, reply, sink, token);
+    this.#afterCopy(message.key, () =>
+      this.#registers.load(message.key, (later) => this.#answer(later, this.#apply(message, later, from), sink, token)),
+    );
   }
 
   /**
@@ -245,6 +243,28 @@ export class Replica {
     });
   }
 
+  /** Like {@link durable}, but waits for one attempt to replace a damaged record. The record may still be damaged. */
+  readable(key: string, use: (record: ReplicaRecord) => void): void {
+    this.durable(key, (record) =>
+      isDamaged(record) ? this.#afterCopy(key, () => this.durable(key, use)) : use(record),
+    );
+  }
+
+  #afterCopy(key: string, run: () => void): void {
+    if (this.#watcher.fetchCopy === undefined) run();
+    else this.#watcher.fetchCopy(key, run);
+  }
+
+  /** Stores the record again unless it is damaged in memory too. Calls `done` once that is durable. */
+  rewrite(key: string, done: (wasIntact: boolean) => void): void {
+    this.#registers.load(key, ({ record }) => {
+      if (isDamaged(record)) return done(false);
+      this.#commit.whenDurable(this.#commit.add({ ...newRecord(key, record, record), keepsValue: true }), () =>
+        done(true),
+      );
+    });
+  }
+
   /** Reports whether `known` is the locally accepted ballot, and whether the local record is durable. */
   compare({ key, known }: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void {
     this.#registers.loadAccepted(key, (accepted, commit) => done(sameBallot(accepted, known), commit === 0));
@@ -301,15 +321,16 @@ export class Replica {
     return this.#accept(entry, { kind: 'accept', key, ballot: operation.id, state, base }, from) === ACCEPTED;
   }
 
-  /** Returns the record if it is cached and durable, decoding only the parts that this read needs. */
+  /** Returns the record if it is cached, durable and intact, decoding only the parts that this read needs. */
   cachedDurable({ key, after, fullState }: GetRequest): ReplicaRecord | undefined {
     const entry = this.#registers.cached(key, after === undefined && fullState !== true ? 'windowless' : 'full');
-    return entry?.commit === 0 ? entry.record : undefined;
+    return entry?.commit === 0 && !isDamaged(entry.record) ? entry.record : undefined;
   }
 
-  /** Returns the key's newest record, which may not be durable yet, if it is cached. */
+  /** Returns the key's newest record, which may not be durable yet, if it is cached and intact. */
   cachedNewest(key: string): ReplicaRecord | undefined {
-    return this.#registers.cached(key, 'full')?.record;
+    const record = this.#registers.cached(key, 'full')?.record;
+    return isDamaged(record) ? undefined : record;
   }
 
   #apply(message: PeerMessage, entry: CachedRecord, from: string): PeerReply {
@@ -317,10 +338,14 @@ export class Replica {
       case 'accept':
         return this.#accept(entry, message, from);
       case 'prepare':
-        return this.#prepare(entry, message, from);
+        // A damaged state never leaves the node, so only the local coordinator gets a promise (rule 28a).
+        return isDamaged(entry.record) && from !== this.#options.self.node
+          ? DAMAGED
+          : this.#prepare(entry, message, from);
       case 'read': {
         const { accepted, state } = entry.record;
-        return sameBallot(accepted, message.known) ? SAME : { kind: 'found', accepted, state };
+        if (sameBallot(accepted, message.known)) return SAME;
+        return isDamaged(entry.record) ? DAMAGED : { kind: 'found', accepted, state };
       }
     }
   }
@@ -390,31 +415,5 @@ export class Replica {
     };
     if (mayReportFloor) this.#commit.whenWritten(answer);
     else this.#commit.whenDurable(entry.commit, answer);
-  }
-}
-
-/** Describes a record for the log, without its value. */
-function factsOf({ promised, accepted, state, maxOpTime }: ReplicaRecord): object {
-  return { promised, accepted, hasState: state !== null, maxOpTime };
-}
-
-/**
- * Supplies the current time and minimum ballot to the Paxos acceptor rules. It uses getters, so the clock is read only
- * if a rule needs it.
- */
-class Context implements ReplicaContext {
-  readonly clockBound = CLOCK_BOUND_MS * 1_000;
-
-  constructor(
-    private readonly clock: Clock,
-    private readonly floorNow: () => Ballot,
-  ) {}
-
-  get now(): Micros {
-    return this.clock.physicalMicros();
-  }
-
-  get floor(): Ballot {
-    return this.floorNow();
   }
 }

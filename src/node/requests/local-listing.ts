@@ -110,5 +110,5 @@ export function inspectLocalCopy(
 ): void {
   const { replicas, learners } = ring.arcOf(key);
   const voters = replicas.filter((id) => ring.isMember(id));
-  replica.durable(key, (record) => done({ voters, learners, addresses, record }));
+  replica.readable(key, (record) => done({ voters, learners, addresses, record }));
 }

@@ -1,3 +1,5 @@
+import { damagedKey } from '../../core/damage-refusal.js';
+import { isDamaged } from '../../core/register/damaged-record.js';
 import type { GetRequest } from '../../core/request.js';
 import { valueReply } from '../../core/value-reply.js';
 import { serverMicros, type CoordinatorContext } from './coordinator-context.js';
@@ -5,7 +7,8 @@ import type { PendingRequest } from './pending-request.js';
 
 /** Serves a read from the local durable record, with the `eventual` guarantee. */
 export function readLocally(context: CoordinatorContext, pending: PendingRequest<GetRequest>): void {
-  context.replica.durable(pending.key, ({ state, accepted }) => {
+  context.replica.readable(pending.key, ({ state, accepted }) => {
+    if (isDamaged({ state })) return pending.answer(damagedKey());
     const { clock, links, self, shapes } = context;
     const { replicas, level, startedMs, request } = pending;
     const expired = state !== null && state.expiresAt > 0 && state.isExpired(links.now());

@@ -1,4 +1,5 @@
 /** Coordinates the writes to one key that could not complete in a batch (docs/protocol.md rules 7, 10 and 13). */
+import { damagedKey } from '../../core/damage-refusal.js';
 import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
 import { blockingIntent, type Decided } from '../../core/register/mutation.js';
@@ -246,6 +247,8 @@ export class MutationCall implements QueuedCall, Ticking {
         const { node } = this.#context.self;
         return may ? refusals.outcomeUnknown(refusals.skewed(node, skew!)) : refusals.clockSkew(node, skew!);
       }
+      case 'damaged':
+        return may ? refusals.outcomeUnknown('the stored value of this key is damaged') : damagedKey();
       case 'alarm':
         return refusals.alarm();
       default:

@@ -240,7 +240,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   #sendNewest(to: string, key: string, sent: Ballot): void {
     const { clock, links, replica } = this.context;
     replica.newest(key, ({ accepted, state }) => {
-      if (state !== null && !sameBallot(accepted, sent))
+      if (state !== null && !state.isDamaged && !sameBallot(accepted, sent))
         links.request([to], repairAccept(clock, key, accepted, state), IGNORE_REPLY, 0);
     });
   }

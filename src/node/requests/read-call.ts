@@ -1,4 +1,6 @@
 /** Coordinates one read from several replicas, including read repair (docs/protocol.md rules 9, 10 and 12). */
+import { damagedKey } from '../../core/damage-refusal.js';
+import { isDamaged } from '../../core/register/damaged-record.js';
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { LARGE_VALUE_BYTES, READ_REPAIR_WAIT_MS, READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import { countBits, majority, replicasIn } from '../../core/level.js';
@@ -39,7 +41,7 @@ export class ReadCall implements ReplySink, Ticking {
   #round: SlowPath | undefined;
   /** An expired state that the first round chose, and that a second round replaces with a tombstone. */
   #chosenExpired: State | undefined;
-  #isOtherEpoch = false;
+  #mayRetry = false;
   #isWaiting = false;
   #spreadAtMs = Infinity;
   #prepareAtMs = Infinity;
@@ -60,8 +62,10 @@ export class ReadCall implements ReplySink, Ticking {
   /** Starts the read by querying `atOnce` other replicas. The default is the minimum that the level needs. */
   start(atOnce = this.#plan.required - 1): void {
     this.#context.calls.begins(this);
-    this.#context.replica.durable(this.#pending.key, (record) => {
+    this.#context.replica.readable(this.#pending.key, (record) => {
       if (this.#pending.isAnswered) return;
+      // No replica has sent a copy, but a round may show that the damaged value was never chosen (rule 28d).
+      if (isDamaged(record)) return this.#settle();
       const bytes = record.state?.size ?? 0;
       // Small values need no reservation, because the limit on in-flight requests bounds their total size.
       const full = bytes > LARGE_VALUE_BYTES ? this.#pending.holdMore(bytes) : undefined;
@@ -75,7 +79,7 @@ export class ReadCall implements ReplySink, Ticking {
   onReply(token: number, from: string, reply: PeerAnswer): void {
     if (reply.kind === 'forwarded' || reply.kind === 'repaired' || this.#pending.isAnswered) return;
     if (this.#isWaiting) return;
-    if (reply.kind === 'refused' && reply.code === 'STALE_EPOCH') this.#isOtherEpoch = true;
+    if (reply.kind === 'refused' && reply.code !== 'OVERLOADED') this.#mayRetry = true;
     if ((token === REPAIRING) === this.#read.repairing) this.#perform(this.#read.onReply(from, reply));
   }
 
@@ -132,8 +136,8 @@ export class ReadCall implements ReplySink, Ticking {
         return;
       case 'fail':
         // If a replica rejected the read because the policy or membership is changing, switch to a consensus round,
-        // which retries until the replicas have the same configuration.
-        if (this.#isOtherEpoch) this.#settle();
+        // which retries until the replicas have the same configuration. The round also replaces a damaged record.
+        if (this.#mayRetry) this.#settle();
         else this.#end(refusals.unavailable(this.#shortfall()));
     }
   }
@@ -171,6 +175,7 @@ export class ReadCall implements ReplySink, Ticking {
 
   #onSettled(proposer: Proposer | undefined): void {
     if (this.#pending.isAnswered || this.#isWaiting || proposer === undefined) return;
+    if (proposer.failure === 'damaged') return this.#end(damagedKey());
     if (proposer.failure !== undefined) {
       const shortfall = this.#shortfall();
       this.#end(

@@ -2,6 +2,7 @@
  * Finds the full records of consecutive keys for a backup with range reads, which are sequential and add nothing to the
  * record cache (docs/protocol.md rule 22b). The caller reads every key that is missing from the result by itself.
  */
+import { isDamaged } from '../../core/register/damaged-record.js';
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
 import { sameBallot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -82,7 +83,7 @@ export class AgreedRecordsCall {
     const found = [...this.#local.keys()];
     const range = rangeOver(found);
     if (range === undefined) return this.done(this.#agreed);
-    const keys = found.filter((key) => this.#local.get(key)!.state!.window.size === 0);
+    const keys = found.filter((key) => lacksWindow(this.#local.get(key)!));
     if (keys.length === 0) return this.#compare(range);
     this.deps.store.read(keys, (error, records) => {
       if (error !== null) return this.done(this.#agreed);
@@ -106,7 +107,8 @@ export class AgreedRecordsCall {
   /** Accepts the local record if every replica holds it, except for a minority that is known to be down. */
   #take({ row, status, replicas, holding }: MergedRow): void {
     const record = this.#local.get(row.key);
-    if (record === undefined || status !== 'live' || !sameBallot(record.accepted, row.accepted)) return;
+    if (record === undefined || isDamaged(record) || status !== 'live' || !sameBallot(record.accepted, row.accepted))
+      return;
     const answered = replicas.filter((_, at) => (holding & (1 << at)) !== 0);
     if (replicas.every((node) => answered.includes(node) || this.#isDown(node)))
       this.#agreed.set(row.key, { record, answered });
@@ -116,6 +118,10 @@ export class AgreedRecordsCall {
     const { ring, links } = this.deps.context;
     return ring.nodes.includes(node) && !links.reachable(node);
   }
+}
+
+function lacksWindow(record: ReplicaRecord): boolean {
+  return !isDamaged(record) && record.state!.window.size === 0;
 }
 
 /** Returns the range from the first key through the last one, or undefined if it has no public key. */

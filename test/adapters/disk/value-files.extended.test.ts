@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import {
   appendFileSync,
   cpSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -15,13 +16,14 @@ import test from 'ava';
 import { Level } from 'level';
 import { SeededRandom } from '../../../chaos/measure/seeded-random.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
+import { hasHeaderFormat, openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
 import { openLevelStore, type LevelStoreOptions } from '../../../src/adapters/disk/level-store.js';
 import { LevelWriter, type MakeChanges } from '../../../src/adapters/disk/level-writer.js';
 import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
 import { ValueCollector } from '../../../src/adapters/disk/value-collector.js';
 import { ValueFiles } from '../../../src/adapters/disk/value-files.js';
+import { pointerIn } from '../../../src/adapters/disk/value-pointer.js';
 import { ValueReader } from '../../../src/adapters/disk/value-reader.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import type { Store } from '../../../src/ports/store.js';
@@ -32,9 +34,10 @@ const root = mkdtempSync(join(tmpdir(), 'fulcrum-value-files-'));
 test.after.always(() => rmSync(root, { recursive: true, force: true }));
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `${['k', '\ufeffé', '東'.repeat(300)][index % 3]}/${index}`);
+const OLD_FORMAT = { recordHeaders: undefined };
 const newFolder = () => mkdtempSync(join(root, 'store-'));
 const open = (folder: string, options: Partial<LevelStoreOptions> = {}) =>
-  openLevelStore({ folder, valueFiles: () => true, ...options });
+  openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true, ...options });
 const filesIn = (folder: string) =>
   readdirSync(folder)
     .filter((name) => name.endsWith('.val'))
@@ -56,9 +59,9 @@ function copyOf(folder: string): string {
   return copy;
 }
 
-async function filled(text: (key: string) => string = noise): Promise<string> {
+async function filled(text: (key: string) => string = noise, options = {}): Promise<string> {
   const folder = newFolder();
-  const store = await open(folder);
+  const store = await open(folder, options);
   await put(store, text);
   await store.close();
   return folder;
@@ -97,6 +100,7 @@ async function components(folder: string, step: () => unknown = () => undefined)
   const [{ database }, values] = [opened, new ValueFiles(folder)];
   await opened.confirm();
   await values.open(database);
+  values.hasHeaders = hasHeaderFormat(database);
   const writer = new LevelWriter(database);
   const queue = async (make: MakeChanges) => {
     await step();
@@ -107,7 +111,8 @@ async function components(folder: string, step: () => unknown = () => undefined)
     await writer.commit();
     await step();
   };
-  const collector = new ValueCollector({ database, values, write: queue, readsEnded: async () => undefined });
+  const reader = new ValueReader(values);
+  const collector = new ValueCollector({ database, values, reader, write: queue, readsEnded: async () => undefined });
   return { database, values, collector, close: () => Promise.all([database.close(), values.close()]) };
 }
 
@@ -187,7 +192,7 @@ test('a page counts the size of the records, not of their pointers or compressed
 for (const action of ['collection', 'conversion']) {
   test(`a power cut at any step of a ${action} loses nothing`, async (t) => {
     const text = (key: string) => noise(key, 90_000);
-    const folder = await filled(text);
+    const folder = await filled(text, action === 'collection' ? {} : OLD_FORMAT);
     const cuts: string[] = [];
     const { collector, close } = await components(folder, () => cuts.push(copyOf(folder)));
     await (action === 'collection' ? collector.collect(1) : collector.removeFiles());
@@ -195,7 +200,7 @@ for (const action of ['collection', 'conversion']) {
     t.true(cuts.length >= 12);
     for (const cut of [...cuts, folder]) {
       for (const file of filesIn(cut)) appendFileSync(file, 'a torn append');
-      if (filesIn(cut).length > 0) t.is(await formatOf(cut), '4');
+      if (filesIn(cut).length > 0) t.is(await formatOf(cut), action === 'collection' ? '5' : '4');
       const store = await open(cut);
       await put(store, noise, ['later']);
       await store.close();
@@ -218,8 +223,8 @@ test('value file garbage collection does not restore a record that was replaced 
   t.deepEqual((await textsIn(folder)).slice(0, 3), ['newer', undefined, noise(KEYS[2]!)]);
 });
 
-test('a store with a changed, shortened or missing value file does not open', async (t) => {
-  const folder = await filled();
+test('a store of format 4 with a changed, shortened or missing value file does not open', async (t) => {
+  const folder = await filled(noise, OLD_FORMAT);
   const file = filesIn(folder)[0]!;
   const content = readFileSync(file);
   const flipped = [0, 4, 8, 5_000, content.length - 1].map((at) => content.with(at, content[at]! ^ 1));
@@ -232,8 +237,8 @@ test('a store with a changed, shortened or missing value file does not open', as
   t.is((await textsIn(folder))[0], noise(KEYS[0]!));
 });
 
-test('corruption while the store is open fails the read, and garbage collection keeps the value file', async (t) => {
-  const folder = await filled();
+test('corruption in an open store of format 4 fails the read, and garbage collection keeps the value file', async (t) => {
+  const folder = await filled(noise, OLD_FORMAT);
   const file = filesIn(folder)[0]!;
   const content = readFileSync(file);
   const store = await open(folder);
@@ -245,9 +250,9 @@ test('corruption while the store is open fails the read, and garbage collection 
   writeFileSync(file, content);
   const { collector, close } = await components(folder);
   writeFileSync(file, content.with(8, 0));
-  await t.throwsAsync(collector.collect(1), { message: /checksum/ });
+  t.is(await collector.collect(1), 0);
   await close();
-  t.deepEqual(filesIn(folder), [file]);
+  t.true(filesIn(folder).includes(file));
 });
 
 test('a file that cannot be collected is reported once, and later files are still collected', async (t) => {
@@ -255,15 +260,17 @@ test('a file that cannot be collected is reported once, and later files are stil
   const earlier = await open(folder);
   await put(earlier, noise, ['later']);
   await earlier.close();
-  const [damaged, intact] = filesIn(folder).toSorted() as [string, string];
+  const [unreadable, intact] = filesIn(folder).toSorted() as [string, string];
   const store = await open(folder, { compaction });
-  writeFileSync(damaged, readFileSync(damaged).fill(0, 5_000, 5_010));
+  // The store keeps reading through its open descriptor, but the collector opens the path.
+  rmSync(unreadable);
+  mkdirSync(unreadable);
   await put(store, () => 'small');
   t.true(await waitUntil(() => seen.failures.length > 0, 120_000));
   await put(store, () => 'small', ['later']);
   t.true(await waitUntil(() => !filesIn(folder).includes(intact), 120_000));
   await store.close();
-  t.deepEqual(filesIn(folder), [damaged]);
+  t.deepEqual(filesIn(folder), [unreadable]);
   t.is(seen.failures.length, 1);
 });
 
@@ -294,9 +301,9 @@ test('the number of writes in a garbage collection depends on the live data, not
 test('reads in the thread pool return the same records as synchronous ones', async (t) => {
   const { database, values, close } = await components(await filled());
   const resolved = async (readMs: number) => {
-    const stored = await database.getMany(KEYS.map((key) => `r${key}`));
+    const pointers = KEYS.map((key) => pointerIn(key, database.getSync(`r${key}`)));
     let clockReads = 0;
-    await new ValueReader(values, () => readMs * clockReads++).resolve(KEYS, stored);
+    const stored = await new ValueReader(values, () => readMs * clockReads++).read(pointers);
     return { stored, synchronous: clockReads / 2 };
   };
   const [fast, slow] = [await resolved(0), await resolved(1)];
@@ -313,7 +320,7 @@ test('a store keeps format 3 until it has a value file, and returns to it after 
     [true, () => 'small', '3'],
     [true, noise, '4'],
   ] as const) {
-    const store = await open(folder, { valueFiles: () => isAllowed });
+    const store = await open(folder, { ...OLD_FORMAT, valueFiles: () => isAllowed });
     await put(store, text);
     await store.close();
     t.is(await formatOf(folder), format);

@@ -1,5 +1,7 @@
 /** Implements Admin.Inspect, which any user with the `read` permission on the key may call. */
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
+import { damagedKey } from '../../../core/damage-refusal.js';
+import { isDamaged } from '../../../core/register/damaged-record.js';
 import { isReserved } from '../../../core/idempotency-record.js';
 import { keyProblem } from '../../../core/limits.js';
 import { reservedKey } from '../../../core/refusals.js';
@@ -22,6 +24,7 @@ export function inspectHandler({ admin, hello }: AdminHandlerDeps, guard: AuthGu
     const refused = guard.checkKey(who, 'get', key) ?? keyRefusal(key);
     if (refused !== undefined) return answer(refused);
     admin.inspect(key, ({ voters, learners, addresses, record }) => {
+      if (isDamaged(record)) return answer(failure(damagedKey().error));
       const { process, nodes, clock } = hello();
       const replicas = [...new Set([...voters, ...learners])].map((node) => ({
         node,

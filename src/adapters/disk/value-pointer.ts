@@ -1,0 +1,141 @@
+/**
+ * The pointer that LevelDB holds in place of a record in a value file. Numbers are sizes in bytes.
+ *
+ *   format 4: marker 1 | location
+ *   format 5: marker 1 | location | checksum 4 | the record's checksum 4 | header
+ *   location: file 4 | offset 4 | entry length 4 | uncompressed record length 4
+ *
+ * The header is the record without its content, so a node keeps its ballots if the entry is damaged. The checksum covers
+ * the key and all other bytes of the pointer.
+ */
+import { crc32 } from 'node:zlib';
+import { headerOf } from '../../core/register/damaged-record.js';
+import { readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import { checksumInRecord, recordCodec } from './record-codec.js';
+import { damagedRecord } from './store-failures.js';
+import { recordOfEntry, type EntryLocation } from './value-entry.js';
+
+/** The markers differ from the format byte with which an encoded record starts. */
+const WITHOUT_HEADER = 0xf0;
+const WITH_HEADER = 0xf1;
+/** The header has changed since the entry was written, because the node made a promise while the entry was damaged. */
+const WITH_NEWER_HEADER = 0xf2;
+const CHECKSUM_AT = 17;
+const RECORD_CHECKSUM_AT = 21;
+const HEADER_AT = 25;
+
+export interface ValuePointer extends EntryLocation {
+  readonly hasHeader: boolean;
+  readonly bytes: Uint8Array;
+}
+
+type Decode = (bytes: Uint8Array) => ReplicaRecord;
+
+/** Returns undefined if LevelDB holds the record itself, or nothing. Throws a CodecError if the pointer is damaged. */
+export function pointerIn(key: string, stored: Uint8Array | undefined): ValuePointer | undefined {
+  if (stored === undefined || !(stored[0]! >= WITHOUT_HEADER && stored[0]! <= WITH_NEWER_HEADER)) return undefined;
+  const bytes = new Uint8Array(stored.buffer, stored.byteOffset, stored.length);
+  const hasHeader = bytes[0] !== WITHOUT_HEADER;
+  const isIntact = hasHeader
+    ? bytes.length > HEADER_AT && readUint32(bytes, CHECKSUM_AT) === checksumOf(key, bytes)
+    : bytes.length === CHECKSUM_AT;
+  if (!isIntact) throw damagedRecord(key, 'the checksum of its pointer is wrong');
+  return {
+    file: readUint32(bytes, 1),
+    offset: readUint32(bytes, 5),
+    length: readUint32(bytes, 9),
+    recordBytes: readUint32(bytes, 13),
+    hasHeader,
+    bytes,
+  };
+}
+
+/** Returns the pointer's header as a damaged record. The pointer must have a header. */
+export function headerIn({ bytes }: ValuePointer): ReplicaRecord {
+  return recordCodec.read(bytes, HEADER_AT, bytes.length, 'full');
+}
+
+/**
+ * Returns the record in the entry that a pointer names. If the entry is damaged or missing, returns the header as a
+ * damaged record, or throws a CodecError if the pointer has no header.
+ */
+export function recordAt(key: string, pointer: ValuePointer, entry: Buffer | undefined, decode: Decode): ReplicaRecord {
+  let record: ReplicaRecord;
+  try {
+    const encoded = recordOfEntry(key, entry, pointer);
+    if (pointer.hasHeader && checksumInRecord(encoded) !== readUint32(pointer.bytes, RECORD_CHECKSUM_AT))
+      throw new Error('its value file has another record at that position');
+    record = decode(encoded);
+  } catch (cause) {
+    if (pointer.hasHeader) return headerIn(pointer);
+    throw damagedRecord(key, cause);
+  }
+  return hasNewerHeader(pointer) ? { ...headerIn(pointer), state: record.state } : record;
+}
+
+/** Whether the entry lacks a promise that the header has. */
+export function hasNewerHeader({ bytes }: ValuePointer): boolean {
+  return bytes[0] === WITH_NEWER_HEADER;
+}
+
+// The results of the encoders below are valid until the next call of any of them.
+
+export function pointerWithoutHeader(location: EntryLocation): Uint8Array {
+  return begin(WITHOUT_HEADER, location, CHECKSUM_AT);
+}
+
+/** @param encoded - The record as it is stored at `location`. */
+export function pointerWithHeader(
+  key: string,
+  location: EntryLocation,
+  record: ReplicaRecord,
+  encoded: Uint8Array,
+): Uint8Array {
+  return withHeader(key, WITH_HEADER, location, headerOf(record), checksumInRecord(encoded));
+}
+
+/** Replaces the header and keeps the entry, which may become readable again. The accepted ballot must be the same. */
+export function pointerWithNewerHeader(key: string, pointer: ValuePointer, header: ReplicaRecord): Uint8Array {
+  return withHeader(key, WITH_NEWER_HEADER, pointer, header, readUint32(pointer.bytes, RECORD_CHECKSUM_AT));
+}
+
+/** Returns the pointer to a copy of the entry. */
+export function movedPointer(key: string, pointer: ValuePointer, location: EntryLocation): Uint8Array {
+  const bytes = begin(pointer.bytes[0]!, location, pointer.bytes.length);
+  if (!pointer.hasHeader) return bytes;
+  bytes.set(pointer.bytes.subarray(RECORD_CHECKSUM_AT), RECORD_CHECKSUM_AT);
+  writeUint32(bytes, CHECKSUM_AT, checksumOf(key, bytes));
+  return bytes;
+}
+
+function withHeader(
+  key: string,
+  marker: number,
+  location: EntryLocation,
+  header: ReplicaRecord,
+  recordChecksum: number,
+): Uint8Array {
+  const bytes = begin(marker, location, HEADER_AT + recordCodec.sizeOf(header));
+  writeUint32(bytes, RECORD_CHECKSUM_AT, recordChecksum);
+  recordCodec.write(header, bytes, HEADER_AT);
+  writeUint32(bytes, CHECKSUM_AT, checksumOf(key, bytes));
+  return bytes;
+}
+
+let scratch = new Uint8Array(0);
+
+function begin(marker: number, { file, offset, length, recordBytes }: EntryLocation, size: number): Uint8Array {
+  if (size > scratch.length) scratch = new Uint8Array(new ArrayBuffer(2 * size));
+  const bytes = scratch.subarray(0, size);
+  bytes[0] = marker;
+  writeUint32(bytes, 1, file);
+  writeUint32(bytes, 5, offset);
+  writeUint32(bytes, 9, length);
+  writeUint32(bytes, 13, recordBytes);
+  return bytes;
+}
+
+function checksumOf(key: string, pointer: Uint8Array): number {
+  return crc32(pointer.subarray(RECORD_CHECKSUM_AT), crc32(pointer.subarray(0, CHECKSUM_AT), crc32(key)));
+}

@@ -1,0 +1,37 @@
+/** The scrub's schedule and progress, stored as JSON in a metadata entry that older releases ignore. */
+import type { MetadataChange, Store } from '../../ports/store.js';
+
+const NAME = 'scrub';
+
+export interface ScrubState {
+  /** Wall-clock times. */
+  readonly dueAtMs: number;
+  readonly completedAtMs: number;
+  /** The key after which an unfinished scrub continues; empty for the start. */
+  readonly after: string;
+  /** Whether the node had damaged records that it had not repaired. */
+  readonly hasDamage: boolean;
+}
+
+/** A scrub at once is the safe result if the entry cannot be read. */
+const UNKNOWN: ScrubState = { dueAtMs: 0, completedAtMs: 0, after: '', hasDamage: false };
+
+export function scrubStateEntry(state: ScrubState): MetadataChange {
+  return { space: 'meta', name: NAME, bytes: new TextEncoder().encode(JSON.stringify(state)) };
+}
+
+/** Passes undefined if the store has no such entry. */
+export function loadScrubState(store: Store, done: (state: ScrubState | undefined) => void): void {
+  store.metadata('meta', NAME, '', 1, (error, [entry]) =>
+    done(error === null ? entry && decoded(entry.bytes) : UNKNOWN),
+  );
+}
+
+function decoded(bytes: Uint8Array): ScrubState {
+  try {
+    const state = JSON.parse(new TextDecoder().decode(bytes)) as ScrubState;
+    return Number.isFinite(state.dueAtMs + state.completedAtMs) && typeof state.after === 'string' ? state : UNKNOWN;
+  } catch {
+    return UNKNOWN;
+  }
+}

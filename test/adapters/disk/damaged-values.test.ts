@@ -1,0 +1,285 @@
+/** Damage in a value file affects only the records that it touches, and never their ballots. */
+import { createHash } from 'node:crypto';
+import fs, { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test from 'ava';
+import { Level } from 'level';
+import { openLevelStore, type LevelStoreOptions } from '../../../src/adapters/disk/level-store.js';
+import { LevelWriter } from '../../../src/adapters/disk/level-writer.js';
+import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
+import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
+import { pointerIn } from '../../../src/adapters/disk/value-pointer.js';
+import { CodecError } from '../../../src/adapters/wire/codec-error.js';
+import { encodeState, readState } from '../../../src/adapters/wire/state-codec.js';
+import { headerOf, isDamaged } from '../../../src/core/register/damaged-record.js';
+import type { ReplicaRecord } from '../../../src/core/register/register.js';
+import type { Store } from '../../../src/ports/store.js';
+import { ballotAt, plain, recordOf, TIME, windowOf } from '../../conformance/records.js';
+import { list, read, scan, write } from '../../conformance/store-calls.js';
+import { until } from '../../until.js';
+
+const root = mkdtempSync(join(tmpdir(), 'fulcrum-damaged-values-'));
+test.after.always(() => rmSync(root, { recursive: true, force: true }));
+
+const noise = (seed: string) => new Uint8Array(createHash('shake128', { outputLength: 600 }).update(seed).digest());
+const RECORDS: Record<string, ReplicaRecord> = {
+  compressed: recordOf({ value: new Uint8Array(5_000).fill(7), window: windowOf(3) }, 1),
+  expiring: { ...recordOf({ value: noise('a'), expiresAt: TIME + 9 }, 2), promised: ballotAt(8, 3) },
+  'é/東': recordOf({ value: noise('b'), weak: true, blind: true, owner: null }, 3),
+};
+const KEYS = Object.keys(RECORDS);
+const INTACT = KEYS.map((key) => plain(RECORDS[key]));
+const OLD_FORMAT = { recordHeaders: undefined };
+
+const open = (folder: string, options: Partial<LevelStoreOptions> = {}) =>
+  openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true, ...options });
+const filesIn = (folder: string) => readdirSync(folder).filter((name) => name.endsWith('.val'));
+const firstFile = (folder: string) => join(folder, '000001.val');
+const headerBytes = (record: ReplicaRecord) => Buffer.from(encodeRecord(headerOf(record)));
+const damagedKeys = async (store: Store) =>
+  (await read(store, KEYS)).flatMap((one, at) => (isDamaged(one) ? KEYS[at]! : []));
+const putAll = (store: Store, keys = KEYS) =>
+  write(
+    store,
+    keys.map((key) => ({ key, record: RECORDS[key]! })),
+  );
+
+function compacting() {
+  const failures: unknown[] = [];
+  const seen = { collections: 0, failures };
+  const listener = {
+    compacted: () => void (seen.collections += 1),
+    failed: (error: unknown) => void failures.push(error),
+  };
+  return { seen, compaction: { listener, periodMs: 1 } };
+}
+
+async function using<T>(folder: string, options: Partial<LevelStoreOptions>, use: (store: Store) => Promise<T>) {
+  const store = await open(folder, options);
+  try {
+    return await use(store);
+  } finally {
+    await store.close();
+  }
+}
+
+async function inLevel<T>(folder: string, use: (level: Level<string, Buffer>) => Promise<T>): Promise<T> {
+  const level = new Level<string, Buffer>(folder, { valueEncoding: 'buffer' });
+  try {
+    return await use(level);
+  } finally {
+    await level.close();
+  }
+}
+
+/** Returns the store's format, whether it is marked as having old pointers, and the markers of its pointers. */
+const formatOf = (folder: string) =>
+  inLevel(folder, async (level) => {
+    const [format, marker, ...pointers] = await level.getMany([
+      'mformat',
+      'mold-pointers',
+      ...KEYS.map((key) => `r${key}`),
+    ]);
+    return [String(format), marker !== undefined, ...new Set(pointers.map((bytes) => bytes[0]!.toString(16)))];
+  });
+
+/** Opens the store until its background conversion has removed the marker. */
+const converted = (folder: string) =>
+  until(async () => {
+    await using(folder, compacting(), (store) => scan(store).then(() => new Promise((done) => setTimeout(done, 20))));
+    const [format, isMarked] = await formatOf(folder);
+    return format === '5' && isMarked === false;
+  });
+
+async function filled(options: Partial<LevelStoreOptions> = {}): Promise<string> {
+  const folder = mkdtempSync(join(root, 'store-'));
+  await using(folder, options, putAll);
+  return folder;
+}
+
+function flipIn(folder: string, key: string): void {
+  const content = readFileSync(firstFile(folder));
+  content[content.indexOf(RECORDS[key]!.state!.value!) + 100]! ^= 4;
+  writeFileSync(firstFile(folder), content);
+}
+
+test.serial(
+  'a flipped bit anywhere in a value file leaves each record exact, or damaged with its exact header',
+  async (t) => {
+    const folder = await filled();
+    const content = readFileSync(firstFile(folder));
+    const file = fs.openSync(firstFile(folder), 'r+');
+    let damaged = 0;
+    await using(folder, {}, async (store) => {
+      for (const [at, byte] of content.entries()) {
+        fs.writeSync(file, Uint8Array.of(byte ^ (1 << (at % 8))), 0, 1, at);
+        const found = await read(store, KEYS);
+        fs.writeSync(file, Uint8Array.of(byte), 0, 1, at);
+        t.true(found.filter(isDamaged).length <= 1);
+        for (const [index, record] of found.entries()) {
+          const expected = RECORDS[KEYS[index]!]!;
+          damaged += Number(isDamaged(record));
+          t.true(
+            Buffer.from(encodeRecord(record!)).equals(
+              isDamaged(record) ? headerBytes(expected) : encodeRecord(expected),
+            ),
+          );
+        }
+      }
+    });
+    fs.closeSync(file);
+    // A changed offset in compressed data can produce the same bytes.
+    t.true(damaged > 0.8 * content.length);
+  },
+);
+
+test.serial('scans and key lists include a damaged record', async (t) => {
+  const folder = await filled();
+  flipIn(folder, 'expiring');
+  await using(folder, {}, async (store) => {
+    t.deepEqual((await list(store)).keys, KEYS);
+    t.deepEqual(
+      (await scan(store)).entries.map(({ record }) => isDamaged(record)),
+      [false, true, false],
+    );
+  });
+});
+
+test.serial('a damaged state has no content to read, and no peer or backup accepts it', (t) => {
+  const header = headerOf(RECORDS['expiring']!);
+  t.throws(() => header.state!.value);
+  t.throws(() => header.state!.window);
+  t.throws(() => encodeState(header.state!));
+  t.throws(() => decodeRecord(encodeRecord(header)), { instanceOf: CodecError });
+  const encoded = encodeState(RECORDS['expiring']!.state!);
+  t.throws(() => readState(encoded.with(1, encoded[1]! | 128)), { instanceOf: CodecError });
+});
+
+test.serial('a store opens with a missing or truncated value file, and reports the possible damage', async (t) => {
+  const folder = await filled();
+  await converted(folder);
+  t.false(await using(folder, {}, async (store) => store.mayBeDamaged));
+  truncateSync(firstFile(folder), readFileSync(firstFile(folder)).length - 1);
+  t.deepEqual(await using(folder, {}, async (store) => [store.mayBeDamaged, await damagedKeys(store)]), [
+    true,
+    ['é/東'],
+  ]);
+  rmSync(firstFile(folder));
+  t.deepEqual(await using(folder, {}, async (store) => [store.mayBeDamaged, await damagedKeys(store)]), [true, KEYS]);
+});
+
+test.serial('a value file that is put back restores its records, with the promises made in the meantime', async (t) => {
+  const folder = await filled();
+  const content = readFileSync(firstFile(folder));
+  rmSync(firstFile(folder));
+  const { seen, compaction } = compacting();
+  const promised = ballotAt(50);
+  await using(folder, { compaction }, async (store) => {
+    await write(
+      store,
+      (await read(store, KEYS)).map((record, at) => ({ key: KEYS[at]!, record: { ...record!, promised } })),
+    );
+    await until(() => seen.collections > 0);
+  });
+  writeFileSync(firstFile(folder), content);
+  const expected = KEYS.map((key) => plain({ ...RECORDS[key]!, promised }));
+  t.deepEqual((await using(folder, {}, (store) => read(store, KEYS))).map(plain), expected);
+  t.deepEqual((await using(folder, { valueFiles: 'remove' }, (store) => read(store, KEYS))).map(plain), expected);
+});
+
+test.serial('a changed pointer, or the pointer of another key, is an error', async (t) => {
+  const folder = await filled();
+  const pointer = await inLevel(folder, (level) => level.get('rexpiring'));
+  const changed = Array.from(pointer, (byte, at) => Buffer.from(pointer.with(at, byte ^ (1 << (at % 8)))));
+  await inLevel(folder, (level) => level.put('rother', pointer));
+  await using(folder, {}, (store) => t.throwsAsync(read(store, ['other']), { instanceOf: CodecError }));
+  t.truthy(pointerIn('expiring', pointer));
+  for (const bytes of changed) t.throws(() => pointerIn('expiring', bytes), { instanceOf: CodecError });
+});
+
+test.serial('an unreadable sector damages a record, and any other read error fails the call', async (t) => {
+  const { readSync } = fs;
+  t.teardown(() => (Object.assign(fs, { readSync }), syncBuiltinESMExports()));
+  await using(await filled(), {}, async (store) => {
+    const failWith = (code: string) => {
+      fs.readSync = () => {
+        throw Object.assign(new Error(code), { code });
+      };
+      syncBuiltinESMExports();
+    };
+    failWith('EIO');
+    t.true(isDamaged((await read(store, ['expiring']))[0]));
+    failWith('ENOMEM');
+    await t.throwsAsync(read(store, ['expiring']), { message: /could not be read/ });
+  });
+});
+
+test.serial('the collector keeps a damaged file until its damaged records are replaced', async (t) => {
+  const folder = await filled();
+  flipIn(folder, 'expiring');
+  const { seen, compaction } = compacting();
+  await using(folder, { compaction }, async (store) => {
+    await putAll(store, ['compressed']);
+    await until(() => seen.collections > 0);
+    t.true(filesIn(folder).includes('000001.val'));
+    t.deepEqual(await damagedKeys(store), ['expiring']);
+    await putAll(store, ['expiring']);
+    await until(() => !filesIn(folder).includes('000001.val'));
+    t.deepEqual((await read(store, KEYS)).map(plain), INTACT);
+  });
+  t.deepEqual(seen.failures, []);
+});
+
+test.serial(
+  'without headers, damage in garbage is harmless, and other damage keeps the store from opening',
+  async (t) => {
+    const folder = await filled(OLD_FORMAT);
+    await using(folder, OLD_FORMAT, (store) => putAll(store, ['expiring']));
+    flipIn(folder, 'expiring');
+    t.deepEqual((await using(folder, OLD_FORMAT, (store) => read(store, KEYS))).map(plain), INTACT);
+    flipIn(folder, 'é/東');
+    await t.throwsAsync(open(folder), { instanceOf: DamagedStore, message: /000001\.val/ });
+  },
+);
+
+test.serial('old pointers get headers in the background, and lose them for a rollback', async (t) => {
+  const folder = await filled(OLD_FORMAT);
+  const content = readFileSync(firstFile(folder));
+  t.deepEqual(await formatOf(folder), ['4', false, 'f0']);
+  await converted(folder);
+  t.deepEqual(await formatOf(folder), ['5', false, 'f1']);
+  t.deepEqual((await using(folder, { recordHeaders: 'remove' }, (store) => read(store, KEYS))).map(plain), INTACT);
+  t.deepEqual(await formatOf(folder), ['4', false, 'f0']);
+  t.deepEqual([filesIn(folder), readFileSync(firstFile(folder))], [['000001.val'], content]);
+});
+
+test.serial('a crash after any write of a conversion leaves no old pointer unmarked', async (t) => {
+  const folder = await filled(OLD_FORMAT);
+  const commit = Reflect.get(LevelWriter.prototype, 'commit');
+  t.teardown(() => Object.assign(LevelWriter.prototype, { commit }));
+  const cuts: string[] = [];
+  LevelWriter.prototype.commit = async function () {
+    await commit.call(this);
+    cpSync(folder, cuts[cuts.push(mkdtempSync(join(root, 'cut-'))) - 1]!, { recursive: true });
+  };
+  await converted(folder);
+  await using(folder, { recordHeaders: 'remove' }, async () => undefined);
+  LevelWriter.prototype.commit = commit;
+  const seen = new Set<string>();
+  for (const cut of cuts) {
+    seen.add((await formatOf(cut)).join());
+    t.deepEqual((await using(cut, {}, (store) => read(store, KEYS))).map(plain), INTACT);
+  }
+  t.deepEqual([...seen].sort(), ['4,false,f0', '5,false,f1', '5,true,f0', '5,true,f1']);
+});
+
+test.serial('a store with a damaged record refuses a rollback, and keeps its headers', async (t) => {
+  const folder = await filled();
+  await converted(folder);
+  flipIn(folder, 'é/東');
+  for (const options of [{ recordHeaders: 'remove' }, { valueFiles: 'remove' }] as const)
+    await t.throwsAsync(open(folder, options), { message: /"é\/東" is damaged.*fulcrum scrub/ });
+  t.deepEqual(await formatOf(folder), ['5', false, 'f1']);
+});
