@@ -12,6 +12,7 @@ import { Faults } from './plan/faults.js';
 import type { AttemptsOptions } from './plan/attempts.js';
 import { beginScans } from './plan/begin-scan.js';
 import { checkClocksBounded } from './checkers/clocks-bounded.js';
+import { checkDamageRepaired } from './checkers/damage-repaired.js';
 import { describeDivergence } from './checkers/replica-divergence.js';
 import { checkTombstonePurge } from './checkers/tombstone-purge.js';
 import { checkRunHistory } from './checkers/history-checker.js';
@@ -41,6 +42,8 @@ export interface RunResult {
   readonly ranges: RangeCounts;
   /** The number of membership epochs committed while clients were running. */
   readonly memberSteps: number;
+  /** The number of records that were damaged. */
+  readonly damaged: number;
   readonly transcript: readonly string[];
   /** All client requests and replies. */
   readonly history: readonly HistoryEvent[];
@@ -69,8 +72,8 @@ export function runPlan(plan: Plan, options: { readonly trace?: boolean } = {}):
   } catch (error) {
     violation = error instanceof Violation ? error : new Violation('no exceptions', describeError(error));
   }
-  const { operations, steps, scans, ranges, memberSteps, transcript, history } = run;
-  return { violation, operations, steps, scans, ranges, memberSteps, transcript, history };
+  const { operations, steps, scans, ranges, memberSteps, damaged, transcript, history } = run;
+  return { violation, operations, steps, scans, ranges, memberSteps, damaged, transcript, history };
 }
 
 class PlanRun {
@@ -134,6 +137,10 @@ class PlanRun {
     return this.#watch.ranges.counts;
   }
 
+  get damaged(): number {
+    return this.#faults.damaged;
+  }
+
   get steps(): number {
     return this.#cluster.steps;
   }
@@ -159,6 +166,7 @@ class PlanRun {
     checkClocksBounded(cluster.nodes);
     this.#alignClocks();
     this.#settleMembers();
+    if (this.damaged > 0) checkDamageRepaired(cluster);
     this.#policy = settlePolicy(cluster, this.#plan.keys);
     if (this.#transactions !== undefined) return this.#transactions.check((key) => this.#ring.replicasOf(key));
     this.#checkClockRecovery();

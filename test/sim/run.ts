@@ -1,6 +1,7 @@
 /** `npm run sim`: runs deterministic cluster simulations from consecutive seeds. */
 import { parseArgs } from 'node:util';
 import { drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.js';
+import { withDamage } from './plan/draw-damage-plan.js';
 import { drawScanPlan } from './plan/draw-scan-plan.js';
 import { reportFailure, replay } from './checkers/report.js';
 import { runPlan } from './run-plan.js';
@@ -20,6 +21,7 @@ Options:
   --scans           concentrate on scans: more keys, many deletes and synchronized clocks
   --zones           adopt or change zones in every run, with zone outages
   --transactions    run transactions and snapshots; can be combined with --members or --zones
+  --damage          damage stored records; can be combined with every other option
   --replay          run one seed and print its transcript, shrinking the run first if it fails
   --whole           with --replay, do not shrink the run
 
@@ -42,6 +44,7 @@ const { values } = parseArgs({
     scans: { type: 'boolean', default: false },
     zones: { type: 'boolean', default: false },
     transactions: { type: 'boolean', default: false },
+    damage: { type: 'boolean', default: false },
     replay: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     whole: { type: 'boolean', default: false },
@@ -52,8 +55,10 @@ const scheduler = schedulerOf(values.scheduler);
 if (values.zones && values.scans) throw new Error('--zones cannot be combined with --scans');
 const drawUsual = values.zones ? drawZonePlan : values.members ? drawMemberPlan : drawPlan;
 const drawFaults: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
-const draw: typeof drawPlan = values.transactions ? (...args) => withTransactions(drawFaults(...args)) : drawFaults;
+const drawWork: typeof drawPlan = values.transactions ? (...args) => withTransactions(drawFaults(...args)) : drawFaults;
+const draw: typeof drawPlan = values.damage ? (...args) => withDamage(drawWork(...args)) : drawWork;
 const flags = [
+  ...(values.damage ? ['--damage'] : []),
   ...(values.transactions ? ['--transactions'] : []),
   ...(scheduler === undefined ? [] : ['--scheduler', scheduler]),
   ...(values.members ? ['--members'] : []),

@@ -2,12 +2,14 @@
  * A simulated disk that survives process restarts. A crash can lose unsynced writes and tear the last write-ahead log
  * (WAL) entry. The disk derives the durable state by decoding WAL writes, independently of the node's recovery code.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { entriesIn, type LogEntry } from '../../../src/core/log/entry.js';
 import { PayloadReader } from '../../../src/core/log/payload.js';
 import { NO_BALLOT, sameBallot, type Ballot } from '../../../src/core/register/ballot.js';
+import { isDamaged } from '../../../src/core/register/damaged-record.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { readBatch, type LoggedBatch } from '../../../src/node/log/batch-codec.js';
@@ -102,6 +104,15 @@ export class SimDisk {
     return this.#synced.keys();
   }
 
+  /** Destroys the content of the key's checkpointed record. {@link synced} still returns what the node accepted. */
+  damage(key: string): boolean {
+    return this.#records.damage(key);
+  }
+
+  isDamaged(key: string): boolean {
+    return this.#records.isDamaged(key);
+  }
+
   /** Simulates a process crash: the in-flight WAL write is completed or torn. */
   crash(): void {
     const { random, keepsUnsynced } = this;
@@ -157,11 +168,7 @@ export class SimDisk {
   }
 
   #compare(key: string, found: ReplicaRecord | undefined): void {
-    const durable = this.#synced.get(key);
-    const isSame =
-      sameBallot(found?.promised ?? NO_BALLOT, durable?.promised ?? NO_BALLOT) &&
-      sameBallot(found?.accepted ?? NO_BALLOT, durable?.accepted ?? NO_BALLOT) &&
-      found?.maxOpTime === durable?.maxOpTime;
+    const isSame = isDeepStrictEqual(headerFields(found), headerFields(this.#synced.get(key)));
     if (!isSame) throw new Violation('durable records survive a restart', `${this.node} ${key}`);
   }
 
@@ -222,14 +229,31 @@ export class SimDisk {
     this.#keep(records, before);
   }
 
+  /** A node logs a damaged record only to change its promise or `maxOpTime`, so the checkers can keep the true state. */
+  #withContent(key: string, record: ReplicaRecord): ReplicaRecord {
+    if (!isDamaged(record)) return record;
+    const held = this.#synced.get(key);
+    if (held === undefined || !sameBallot(held.accepted, record.accepted))
+      throw new Violation('a damaged state is never accepted', `${this.node} ${key}`);
+    return { ...record, state: held.state };
+  }
+
   #keep(records: readonly StoreChange[], before: Ballot): void {
-    for (const { key, record } of records) {
+    for (const { key, record: written } of records) {
+      const record = written && this.#withContent(key, written);
       this.observer.synced(this.node, key, this.#synced.get(key), record, { before, after: this.#floor });
       this.#keys.add(key);
       if (record === null) this.#synced.delete(key);
       else this.#synced.set(key, record);
     }
   }
+}
+
+/** The fields that must survive a restart even if the record's content is damaged. */
+function headerFields(record: ReplicaRecord | undefined): unknown[] {
+  const { promised = NO_BALLOT, accepted = NO_BALLOT, state, maxOpTime } = record ?? {};
+  const ballots = [promised, accepted].flatMap(({ time, node, incarnation, sub }) => [time, node, incarnation, sub]);
+  return [...ballots, maxOpTime, state?.hasValue, state?.sweepAt];
 }
 
 function isFloor({ space, name }: MetadataChange): boolean {

@@ -3,6 +3,7 @@ import type { RefusedChange } from '../../../src/ports/admin.js';
 import type { Caller } from '../../../src/ports/kv.js';
 import type { Ballot, Micros } from '../../../src/core/register/ballot.js';
 import type { Layout, ConfigChange } from '../../../src/core/members/rebalance-plan.js';
+import type { DamageStats, ScrubStep } from '../../../src/core/live/damage-stats.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { Policy, PolicyState } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
@@ -270,6 +271,15 @@ export class SimNode {
   /** Tries to purge the key's tombstone. `done` is never called if the node is down. */
   collect(key: string, done: (collected: boolean) => void): void {
     this.#process?.node?.collect(key, done);
+  }
+
+  scrub(report: (step: ScrubStep) => void): void {
+    this.#process?.node?.scrub(report);
+  }
+
+  /** The running node's counts of damaged records. */
+  get damage(): DamageStats | undefined {
+    return this.#process?.node?.stats().damage;
   }
 
   changePolicy(policy: Policy, report: (step: PolicyStep) => void): void {

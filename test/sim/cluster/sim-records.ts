@@ -1,5 +1,6 @@
 /** The simulated record store that the WAL is flushed to. It survives restarts and writes one batch at a time. */
 import type { Micros } from '../../../src/core/register/ballot.js';
+import { headerOf, isDamaged } from '../../../src/core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { Expiry, Store, StoreBatch } from '../../../src/ports/store.js';
 import type { Prng } from '../plan/prng.js';
@@ -38,6 +39,18 @@ export class SimRecords {
   crash(keepsUnsynced: boolean): void {
     if (keepsUnsynced) this.#changes[0]?.apply();
     this.#changes = [];
+  }
+
+  isDamaged(key: string): boolean {
+    return isDamaged(this.#records.get(key));
+  }
+
+  /** Destroys the content of a stored record. Returns false if the key has no stored state. */
+  damage(key: string): boolean {
+    const record = this.#records.get(key);
+    if (record?.state == null) return false;
+    this.#records.set(key, headerOf(record));
+    return true;
   }
 
   /** Returns a snapshot that `replace` can restore. */

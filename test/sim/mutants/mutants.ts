@@ -1,4 +1,5 @@
 /** All mutants: patches to the compiled code that each violate a rule of docs/protocol.md. */
+import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { ENABLING_MUTANTS } from './enabling-mutants.js';
 import { FIRST_WRITE_MUTANTS } from './first-write-mutants.js';
 import { LOG_MUTANTS } from './log-mutants.js';
@@ -143,6 +144,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FIRST_WRITE_MUTANTS,
   ...ENABLING_MUTANTS,
   ...LOG_MUTANTS,
+  ...DAMAGE_MUTANTS,
   ...SCAN_MUTANTS,
   ...ZONE_MUTANTS,
   ...TRANSACTION_MUTANTS,

@@ -1,6 +1,7 @@
 /** Injects each of a plan's faults after the specified number of client operations. */
 import type { MemberChange } from '../../../src/core/members/rebalance-plan.js';
 import { addressesOf } from '../../node/test-cluster.js';
+import { damageRecord } from './draw-damage-plan.js';
 import type { Fault } from './plan.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
@@ -9,6 +10,8 @@ import { zonesFor } from '../../../src/core/placement/zones.js';
 export type Trace = (line: string) => void;
 
 export class Faults {
+  /** The number of records damaged so far. */
+  damaged = 0;
   readonly #cluster: SimCluster;
   readonly #trace: Trace;
   #left: readonly Fault[];
@@ -32,8 +35,18 @@ export class Faults {
     this.#left = this.#left.filter((fault) => fault.after >= this.#operations);
     for (const fault of due) {
       if (fault.kind === 'lose disk') this.#loseDisk(fault);
+      else if (fault.kind === 'damage') this.#damage(fault);
+      else if (fault.kind === 'scrub')
+        this.#cluster.node(fault.node).scrub(({ phase }) => this.#trace(`scrub: ${phase}`));
       else begin(this.#cluster, fault, this.#trace, () => this.#isHealed);
     }
+  }
+
+  #damage(fault: Extract<Fault, { kind: 'damage' }>): void {
+    const key = damageRecord(this.#cluster, fault);
+    if (key === undefined) return;
+    this.damaged += 1;
+    this.#trace(`${fault.node}'s record of ${JSON.stringify(key)} is damaged`);
   }
 
   /** Replaces a disk, unless a member is still recovering: losing two of three replicas is unrecoverable. */
@@ -73,7 +86,7 @@ export function heal(cluster: SimCluster): void {
 
 function begin(
   cluster: SimCluster,
-  fault: Exclude<Fault, { kind: 'lose disk' }>,
+  fault: Exclude<Fault, { kind: 'lose disk' | 'damage' | 'scrub' }>,
   trace: Trace,
   isHealed: () => boolean,
 ): void {

@@ -32,6 +32,15 @@ export type Fault =
       readonly after: number;
       readonly forMs: number;
     }
+  /** Destroys the content of the stored record that `pick` selects. */
+  | {
+      readonly kind: 'damage';
+      readonly node: string;
+      readonly pick: number;
+      readonly mayBeOnlyCopy: boolean;
+      readonly after: number;
+    }
+  | { readonly kind: 'scrub'; readonly node: string; readonly after: number }
   | { readonly kind: 'lose link'; readonly from: string; readonly to: string; readonly after: number }
   | { readonly kind: 'jump'; readonly node: string; readonly byMs: number; readonly after: number }
   | { readonly kind: 'drift'; readonly node: string; readonly ppm: number; readonly after: number }

@@ -28,6 +28,9 @@
  *     stuck-disk n1, working-disk n1         stall or restore the disk; a crash loses stalled writes
  *     slow-disk n1                           make each disk write take about 100 ms
  *     stuck-store n1, working-store n1       stall or restore only the record store, not the WAL
+ *     damage n1, damage n1 cached            destroy the stored content of x, and restart the node unless `cached`
+ *     damaged => n1 n2, reverted n1 => 1     list the disks on which x is damaged; count a node's reverted keys
+ *     s: scrub via n1                        the outcome is `1 damaged, 1 repaired`
  *     copy-disk n3                           take a disk snapshot
  *     old-disk n3, empty-disk n3             restore the snapshot, or wipe the disk, while the node is down
  *     members => n1 voting, n2 learning      check each member's status; `machines` includes removed nodes
@@ -53,6 +56,7 @@ import { SimCluster } from '../cluster/sim-cluster.js';
 import { SimSession } from '../cluster/sim-session.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { EPOCH } from '../cluster/sim-clock.js';
+import { damageStored, describeDamage } from './scenario-damage.js';
 import { describeDisks, describeListing, describeOutcome, describePhases } from './scenario-outcome.js';
 import {
   after,
@@ -163,6 +167,8 @@ class Scenario {
     if (rest[0] === 'again') return this.#ask(first, this.#requestOf(first, after('within', rest)), rest);
     if (this.#asked.has(first)) return this.#answerOf(this.#known(first));
     if (first === 'disks') return describeDisks(this.#cluster.nodes.slice(0, this.#replicas), this.#key);
+    if (first === 'damaged') return describeDamage(this.#cluster, this.#key);
+    if (first === 'reverted') return String(this.#cluster.node(rest[0]!).damage?.reverted);
     if (first === 'locked') return this.#transactions.describeLocks();
     if (first === 'marked') return this.#transactions.describeMark(rest[0]!);
     if (first === 'members' || first === 'machines') return describePhases(this.#cluster, first);
@@ -180,6 +186,10 @@ class Scenario {
         });
       });
     }
+    if (verb === 'scrub')
+      return this.#runAdminCommand(label, words, (node, said) =>
+        node.scrub(({ damaged, repaired }) => said(`${damaged} damaged, ${repaired} repaired`)),
+      );
     const change = memberChangeOf(verb, subject);
     if (change !== undefined)
       return this.#runAdminCommand(label, words, (node, said) => {
@@ -277,6 +287,9 @@ class Scenario {
       case 'working-store':
         for (const name of words)
           this.#cluster.node(name).disk.speed.storeMs = command === 'stuck-store' ? STUCK_MS : undefined;
+        return true;
+      case 'damage':
+        if (damageStored(this.#cluster, this.#key, words)) this.#disturbNodes('start', [words[0]!]);
         return true;
       case 'copy-disk':
         for (const name of words) this.#copies.set(name, this.#cluster.node(name).disk.copy());
