@@ -95,10 +95,10 @@ export class Retries {
  * about to close the connection, and behind a load balancer the next connection reaches another node.
  */
 export function recordRefusal(call: Call, { reason }: ErrorDetails, isCutOff: boolean): FailureReason {
+  const isStopping = reason === 'stopping' && call.target === null;
+  if (isStopping) call.tries -= 1;
   if (isCutOff) return 'cutOff';
-  if (reason !== 'stopping' || call.target !== null) return 'refused';
-  call.tries -= 1;
-  return 'nobody';
+  return isStopping ? 'nobody' : 'refused';
 }
 
 function causeOf(why: FailureReason, waits: boolean): RetryCause {

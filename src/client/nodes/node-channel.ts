@@ -36,7 +36,8 @@ export interface NodeEndpoint {
 export interface NodeChannelOwner {
   opened(pipe: NodeChannel, hello: Hello, exchange: ClockExchange): void;
   changed(pipe: NodeChannel, hello: Hello): void;
-  failed(pipe: NodeChannel): void;
+  /** `wasOpen` is false if a connection attempt failed. */
+  failed(pipe: NodeChannel, wasOpen: boolean): void;
   /** Called when the node stops or resumes responding on an open connection. */
   livenessChanged(pipe: NodeChannel): void;
   /** The node's breaker opened, closed, or became half-open. */
@@ -88,8 +89,9 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   #stopped = false;
   /** Whether the circuit breaker is open or half-open. */
   #isBreakerTripped = false;
-  /** Whether the node has completed a call since its breaker last opened, which shows that it was only slow. */
-  hasAnsweredLate = false;
+  /** Whether the node has completed a call or has restarted since its breaker last opened. */
+  hasRecovered = false;
+  #incarnation: string | undefined;
 
   constructor(place: NodeEndpoint, deps: NodeChannelDeps, owner: NodeChannelOwner) {
     this.id = place.id;
@@ -171,10 +173,18 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   start(): void {
+    this.#reopening = undefined;
     if (this.#stopped) return;
     this.#connection = new PipeConnection(this.#deps, this);
     this.#startedMs = this.#deps.clock.monotonicMs();
     this.#connection.start(this.address, this.tried ? PIPE_RECONNECT_MAX_MS : CONNECT_TIMEOUT_MS);
+  }
+
+  /** Ends the wait before the next connection attempt, if there is one. */
+  skipBackoff(): void {
+    if (this.#reopening === undefined || !this.isReconnecting) return;
+    this.#reopening.cancel();
+    this.start();
   }
 
   /** Closes all connections and stops reconnecting. */
@@ -236,6 +246,12 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#open = true;
     this.#failures = 0;
     this.breaker.heard(exchange.receivedMs);
+    if (this.#isBreakerTripped && hello.process.incarnation !== this.#incarnation) {
+      // The failures were those of an earlier process.
+      this.hasRecovered = true;
+      this.seenAsReplica(exchange.receivedMs);
+    }
+    this.#incarnation = hello.process.incarnation;
     this.#owner.opened(this, hello, exchange);
   }
 
@@ -250,7 +266,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     if (!isLarge && !this.#isBreakerTripped) return;
     const nowMs = this.#deps.clock.monotonicMs();
     if (isLarge) this.largeMs = nowMs;
-    this.hasAnsweredLate ||= batch.some(({ reply }) => reply.kind !== 'error');
+    this.hasRecovered ||= batch.some(({ reply }) => reply.kind !== 'error');
     this.breaker.heard(nowMs);
   }
 
@@ -260,10 +276,11 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#successor?.transferTo(NO_OWNER);
     this.#successor?.close(reason);
     this.#successor = undefined;
-    if (this.#open) this.#startedMs = this.#lostMs = this.#deps.clock.monotonicMs();
+    const wasOpen = this.#open;
+    if (wasOpen) this.#startedMs = this.#lostMs = this.#deps.clock.monotonicMs();
     this.#open = false;
     if (!this.#stopped) this.#reopening = this.#deps.clock.setTimer(this.#pauseMs(), () => this.start());
-    this.#owner.failed(this);
+    this.#owner.failed(this, wasOpen);
   }
 
   progressed(): void {
@@ -297,7 +314,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#isBreakerTripped = to.kind !== 'closed';
     if (to.kind === 'open') {
       this.#openedMs = atMs;
-      this.hasAnsweredLate = false;
+      this.hasRecovered = false;
     }
     const { events } = this.#deps;
     if (events.isHeard) events.emit({ kind: 'breaker', node: this.name, from, to });

@@ -16,8 +16,8 @@ export function isHealthy(pipe: NodeChannel, nowMs: number): boolean {
 
 /**
  * Returns whether an unsent call should wait for open breakers instead of failing with `refusal`. A burst can open the
- * breakers of healthy nodes, so the call waits if the nodes are connected, and it was queued or they are still
- * completing calls.
+ * breakers of healthy nodes, so the call waits if the nodes are connected, and it was queued or they have restarted or
+ * are still completing calls.
  */
 export function waitsForBreakers(
   call: Call,
@@ -26,7 +26,7 @@ export function waitsForBreakers(
 ): boolean {
   const missing = members.filter(({ id }) => refusal.missing?.includes(id) === true);
   if (missing.some(({ pipe }) => pipe?.open !== true)) return false;
-  return call.wasQueued || missing.some(({ pipe }) => pipe?.hasAnsweredLate === true);
+  return call.wasQueued || missing.some(({ pipe }) => pipe?.hasRecovered === true);
 }
 
 export function openBreakersOf(

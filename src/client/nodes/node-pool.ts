@@ -209,8 +209,10 @@ export class NodePool implements NodeChannelOwner {
     this.#onConnectionChange();
   }
 
-  failed(pipe: NodeChannel): void {
+  failed(pipe: NodeChannel, wasOpen: boolean): void {
     this.#emitConnection(pipe, false);
+    // In a rolling restart, the previous node is back when this one stops.
+    if (wasOpen && pipe.isReconnecting) for (const other of [...this.#pipes]) if (other !== pipe) other.skipBackoff();
     if (this.#isGone(pipe)) this.#remove(pipe, 'the node is no longer a member of the cluster');
     const { problem: reason, name: node } = pipe;
     const { events } = this.#deps;
