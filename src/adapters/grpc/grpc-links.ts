@@ -55,6 +55,7 @@ export class GrpcLinks implements PeerTransport {
       isPeer: (node) => this.#addresses.has(node),
       secret: options.tls === undefined ? options.secret : undefined,
       certificateProblem: (node, call) => this.#certificateProblem(node, call),
+      onAccepted: ({ node, incarnation }) => this.#outbound.get(node)?.peerIsRunning(incarnation),
       log: new RateLimitedLog(options.log, options.clock),
     });
   }

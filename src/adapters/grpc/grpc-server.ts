@@ -4,7 +4,7 @@ import type { Ballot, Micros } from '../../core/register/ballot.js';
 import type { ChangeSource } from '../../ports/changes.js';
 import type { NodeChaos } from '../../ports/chaos.js';
 import type { Access, Identity, UserService } from '../../ports/access.js';
-import type { Clock } from '../../ports/clock.js';
+import type { Clock, Timer } from '../../ports/clock.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
@@ -61,10 +61,15 @@ export interface GrpcServer {
   announce(): void;
   /** Closes streams whose users have lost access. */
   usersChanged(): void;
+  /**
+   * Closes the port and sends GOAWAY, which asks clients to move to another node. Open streams keep working, and `stop`
+   * then gives the clients time to close them.
+   */
+  drain(): void;
   stop(): Promise<void>;
 }
 
-/** How long calls may take to finish once the server is stopping, in milliseconds. */
+/** How long a stopping server waits for its SDK streams to end, and then for its other calls, in milliseconds. */
 const STOP_GRACE_MS = 1_000;
 
 /** Starts a node's gRPC server. If the address cannot be bound, rejects with an error that includes the address. */
@@ -81,6 +86,8 @@ class RunningServer implements GrpcServer {
   readonly #pipes: PipeServer;
   readonly #guard: AuthGuard;
   #address: string;
+  /** Set by `drain`. Resolves once every connection has closed. */
+  #drained: Promise<void> | undefined;
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
@@ -143,19 +150,25 @@ class RunningServer implements GrpcServer {
       this.#options.log.info({ audit: method, by: name, request }, 'Administrative change requested');
   };
 
-  async stop(): Promise<void> {
+  drain(): void {
     this.setServing(false);
+    this.#drained ??= new Promise((resolve) => this.#server.tryShutdown(() => resolve()));
+  }
+
+  async stop(): Promise<void> {
+    // A stream that the server ends loses its queued replies, and the requests that are still on their way.
+    if (this.#drained !== undefined) await this.#endsInTime(this.#pipes.whenEmpty());
     this.#pipes.shutDown();
-    await new Promise<void>((resolve) => {
-      const force = this.#options.clock.setTimer(STOP_GRACE_MS, () => {
-        this.#server.forceShutdown();
-        resolve();
-      });
-      this.#server.tryShutdown(() => {
-        force.cancel();
-        resolve();
-      });
+    this.drain();
+    if (!(await this.#endsInTime(this.#drained!))) this.#server.forceShutdown();
+  }
+
+  async #endsInTime(work: Promise<void>): Promise<boolean> {
+    let timer: Timer | undefined;
+    const late = new Promise<boolean>((resolve) => {
+      timer = this.#options.clock.setTimer(STOP_GRACE_MS, () => resolve(false));
     });
+    return Promise.race([work.then(() => true), late]).finally(() => timer?.cancel());
   }
 
   #pipe(): UntypedHandleCall {

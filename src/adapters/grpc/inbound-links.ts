@@ -29,6 +29,8 @@ interface InboundLinksOptions {
    * undefined if it is valid or TLS is off.
    */
   readonly certificateProblem: (node: string | undefined, call: FrameCall) => string | undefined;
+  /** Called when a peer's handshake has been accepted. */
+  readonly onAccepted: (peer: ProcessId) => void;
   readonly log: RateLimitedLog;
 }
 
@@ -100,6 +102,7 @@ export class InboundLinks {
     const identity = { cluster, process, epochs: epochs(), members: members(), log: this.#receiver.log };
     const software = { ...this.options.software, wireVersion };
     call.send(encodeLinkHello({ ...identity, to: hello.process.node, link: hello.link, bulk: hello.bulk, software }));
+    this.options.onAccepted(hello.process);
     return link;
   }
 

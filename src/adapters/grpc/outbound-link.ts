@@ -38,6 +38,8 @@ export class OutboundLink {
   /** The problems logged since the link was last up, kept to suppress duplicate warnings. */
   readonly #warnings = new Set<string>();
   #refusal: string | undefined;
+  /** The last process of the peer that connected to this node. */
+  #caller: string | undefined;
   /** The peer's release and the negotiated wire version, from the last handshake. */
   software = UNKNOWN_SOFTWARE_VERSION;
 
@@ -81,6 +83,14 @@ export class OutboundLink {
     this.#drop('this node reset the connection');
     this.#failures = 0;
     this.#dial();
+  }
+
+  /** Skips the backoff when a process of the peer first connects to this node. */
+  peerIsRunning(incarnation: string): void {
+    if (incarnation === this.#caller) return;
+    this.#caller = incarnation;
+    this.#failures = 0;
+    if (this.#current === undefined && this.#next === undefined) this.#dial();
   }
 
   stop(): void {

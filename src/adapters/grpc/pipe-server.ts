@@ -42,6 +42,7 @@ export class PipeServer {
   readonly #sessions = new Map<string, ServedPipe>();
   /** All open client streams, including those that have not sent their handshake yet. */
   readonly #calls = new Set<ServerStream>();
+  #onEmpty: (() => void) | undefined;
 
   constructor(private readonly options: PipeServerOptions) {}
 
@@ -65,6 +66,7 @@ export class PipeServer {
       closed: (reason) => {
         this.#calls.delete(served);
         session?.close(reason);
+        if (this.#calls.size === 0) this.#onEmpty?.();
       },
     };
     const served: ServerStream = new ServerStream(call, log, events, turns);
@@ -79,6 +81,11 @@ export class PipeServer {
   /** Sends updated node and cluster information to every client. */
   announce(): void {
     for (const session of this.#sessions.values()) session.announce();
+  }
+
+  /** Resolves once no client stream is open. */
+  whenEmpty(): Promise<void> {
+    return this.#calls.size === 0 ? Promise.resolve() : new Promise((resolve) => (this.#onEmpty = resolve));
   }
 
   shutDown(): void {

@@ -3,7 +3,10 @@ import type { Node } from '../../node/node.js';
 
 const HEALTH_PERIOD_MS = 100;
 
-/** Keeps the gRPC health status equal to the node's readiness. Returns a function that stops and reports NOT_SERVING. */
+/**
+ * Keeps the gRPC health status equal to the node's readiness. Returns a function that tells the clients that the node
+ * is stopping, with NOT_SERVING and GOAWAY.
+ */
 export function publishHealth(node: Node, grpc: GrpcServer): () => void {
   let serving = false;
   const timer = setInterval(() => {
@@ -13,6 +16,6 @@ export function publishHealth(node: Node, grpc: GrpcServer): () => void {
   }, HEALTH_PERIOD_MS);
   return () => {
     clearInterval(timer);
-    grpc.setServing(false);
+    grpc.drain();
   };
 }

@@ -61,6 +61,7 @@ export class LinkNode implements LinkReceiver {
   hasTransactions = false;
   software: SoftwareVersion = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
   secret = SECRET;
+  clock = systemClock;
   /** The node's certificate. Undefined for plaintext. */
   tls: Tls | undefined;
   links!: GrpcLinks;
@@ -87,7 +88,7 @@ export class LinkNode implements LinkReceiver {
       dial: () => ({}),
       tls: this.tls,
       secret: this.secret,
-      clock: systemClock,
+      clock: this.clock,
       random: systemRandom,
       log: this.logged,
     });
