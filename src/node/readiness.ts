@@ -1,10 +1,25 @@
-/** Decides whether a node is ready. */
+/**
+ * Decides whether a node is ready, which in a rolling restart means that the next node may be stopped. A majority is not
+ * enough for that, because the next node may be part of it. After its start, a node therefore also waits until it and
+ * each running peer count each other as reachable voters.
+ */
+import { PROBATION_MAX_MS, RECONNECT_BACKOFF_MAX_MS, SUSPECT_AFTER_MS } from '../core/defaults.js';
 import { majority } from '../core/level.js';
 import type { NodeState } from '../core/live/node-stats.js';
 import { MEMBERSHIP_KEY } from '../core/ring.js';
+import type { Peer } from './peers/peer.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 
+/** A peer without a link in either direction for this long is taken to be down. */
+const DOWN_AFTER_MS = RECONNECT_BACKOFF_MAX_MS + SUSPECT_AFTER_MS;
+/** Ends the wait for a peer whose link keeps failing, or works in one direction only. */
+const WAIT_MAX_MS = 10_000;
+
 export class Readiness {
+  #votedMs = Infinity;
+  /** Stays set, so that a node does not become unready because a peer stops. */
+  #hasLinked = false;
+
   /** @param acceptsRequests - whether the node votes, has loaded the user list and is not stopping */
   constructor(
     private readonly context: CoordinatorContext,
@@ -20,11 +35,34 @@ export class Readiness {
   }
 
   get state(): Pick<NodeState, 'ready' | 'linksReason'> {
-    return { ready: this.canServe };
+    if (!this.canServe) return { ready: false };
+    if (this.#hasLinked) return { ready: true };
+    const { links, clock, log } = this.context;
+    const nowMs = clock.monotonicMs();
+    const peers = links.peers.filter((peer) => this.#awaits(peer, nowMs)).map(({ id }) => id);
+    if (peers.length > 0 && nowMs < this.#votedMs + WAIT_MAX_MS)
+      return { ready: false, linksReason: `the node is waiting for links to and from ${peers.join(', ')}` };
+    if (peers.length > 0) log.warn({ peers }, 'The node is ready without working links to and from some running peers');
+    this.#hasLinked = true;
+    return { ready: true };
   }
 
   /** Called when the node becomes a voter. */
   voted(): void {
-    // Readiness does not depend on the time since then yet.
+    this.#votedMs = this.context.clock.monotonicMs();
+  }
+
+  #awaits(peer: Readonly<Peer>, nowMs: number): boolean {
+    const { id, view, firstCallMs, lastCallMs, lastHeardMs } = peer;
+    if (!peer.linkUp)
+      return (
+        nowMs < Math.max(lastHeardMs + DOWN_AFTER_MS, lastCallMs + DOWN_AFTER_MS, this.#votedMs + SUSPECT_AFTER_MS)
+      );
+    // A peer that does not vote yet is not ready itself, and will wait for this node.
+    if (view?.votes === false) return false;
+    const isReachable = this.context.links.reachable(id);
+    if (view !== undefined) return !(isReachable && view.reachesCaller && firstCallMs <= nowMs);
+    // A peer of an older release does not report its view, so wait out the longest probation of its link to this node.
+    return (peer.votes && !isReachable) || nowMs < Math.max(firstCallMs, this.#votedMs) + PROBATION_MAX_MS;
   }
 }

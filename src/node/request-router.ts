@@ -58,8 +58,12 @@ export class RequestRouter {
     const isRead = admitted.request.kind === 'get';
     const pending = isRead ? admitted : this.#writes.allowForDistance(admitted as PendingRequest<MutateRequest>);
     if (this.deps.gate.blocks(pending)) this.#routeOnceEnabled(pending);
-    else if (!pending.replicas.includes(this.deps.context.self.node)) this.#forward(pending);
-    else if (isRead) this.#get(pending as PendingRequest<GetRequest>);
+    else this.#dispatch(pending);
+  }
+
+  #dispatch(pending: PendingRequest): void {
+    if (!pending.replicas.includes(this.deps.context.self.node)) this.#forward(pending);
+    else if (pending.request.kind === 'get') this.#get(pending as PendingRequest<GetRequest>);
     else this.#write(pending as PendingRequest<MutateRequest>);
   }
 
@@ -85,7 +89,7 @@ export class RequestRouter {
 
   #isFirst({ replicas }: PendingRequest): boolean {
     const { self, links } = this.deps.context;
-    return replicas.find((id) => id === self.node || links.reachable(id)) === self.node;
+    return replicas.find((id) => id === self.node || links.coordinates(id)) === self.node;
   }
 
   #coordinateWrite(pending: PendingRequest<MutateRequest>): void {
@@ -117,6 +121,6 @@ export class RequestRouter {
   #forward(pending: PendingRequest): void {
     if (pending.source.origin === 'peer') return pending.answer(refusals.notReplica());
     this.forwarded += 1;
-    new ForwardCall(this.deps.context, pending).start();
+    new ForwardCall(this.deps.context, pending, () => this.#dispatch(pending)).start();
   }
 }

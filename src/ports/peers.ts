@@ -72,6 +72,29 @@ export interface Heartbeat {
   readonly sentMs: number;
   /** Set while the sender's disk is full. */
   readonly isFull?: true;
+  /** Set once the sender is stopping, so that it gets no more forwarded requests. */
+  readonly isStopping?: true;
+}
+
+/** What a node knows about the sender of a heartbeat. */
+export interface PeerView {
+  /** Whether the responder itself is a voter. */
+  readonly votes: boolean;
+  /** Whether the responder counts the sender as a reachable voter. */
+  readonly reachesCaller: boolean;
+  /** Whether the responder knows that the sender is stopping, and has the replies to its earlier requests. */
+  readonly hasReleasedCaller: boolean;
+}
+
+/** The reply to a heartbeat. */
+export interface HeartbeatReply {
+  readonly kind: 'heartbeat';
+  readonly sentMs: number;
+  readonly clock: Micros;
+  /** The version number of the responder's user list. */
+  readonly users: number;
+  /** Absent before wire version 13. */
+  readonly view?: PeerView;
 }
 
 export type ReplyFrame =
@@ -106,8 +129,7 @@ export type ReplyFrame =
       readonly indexes: readonly number[];
       readonly replies: readonly RepairReply[];
     }
-  /** The reply to a heartbeat. `users` is the version number of the responder's user list. */
-  | { readonly kind: 'heartbeat'; readonly sentMs: number; readonly clock: Micros; readonly users: number };
+  | HeartbeatReply;
 
 /**
  * Confirms that the replica durably holds every state in a batch, except for the messages listed in `exceptions`. The

@@ -70,13 +70,14 @@ export class FakeNetwork {
 
   /** Disconnects two nodes and notifies both. */
   disconnect(a: string, b: string): void {
-    for (const [from, to] of [
-      [a, b],
-      [b, a],
-    ] as const) {
-      if (!this.#links.delete(`${from} ${to}`)) continue;
+    this.close(a, b);
+    this.close(b, a);
+  }
+
+  /** Closes the link on which `from` sends requests to `to`. */
+  close(from: string, to: string): void {
+    if (this.#links.delete(`${from} ${to}`))
       this.#members.get(from)!.receiver!.down(to, 'the test disconnected this link');
-    }
   }
 
   /** Disconnects a node from all others. */

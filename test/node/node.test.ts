@@ -127,6 +127,7 @@ test('a node generates unique operation IDs', (t) => {
 
 test('a node is ready while it can reach a majority, itself included', (t) => {
   const cluster = new TestCluster();
+  cluster.timeline.advance(500);
   const { node } = cluster.of('n1');
   t.true(node.ready());
   cluster.network.isolate('n2');

@@ -46,7 +46,7 @@ export interface NodeIdentity {
 /** Builds the readiness report. `refusals` maps each peer that rejects this node to its reason. */
 export function readinessOf(
   identity: NodeIdentity,
-  { ready, memberStatus, members, peers, policyState, repair, disk }: NodeState & Pick<NodeStats, 'disk'>,
+  { ready, linksReason, memberStatus, members, peers, policyState, repair, disk }: NodeState & Pick<NodeStats, 'disk'>,
   stopping: boolean,
   refusals: ReadonlyMap<string, string>,
 ): NodeReadiness {
@@ -58,7 +58,7 @@ export function readinessOf(
     ready: ready && !stopping,
     ...(stopping
       ? { reason: 'the node is stopping' }
-      : !ready && { reason: unreadyReason(memberStatus, peers, refusals) }),
+      : !ready && { reason: linksReason ?? unreadyReason(memberStatus, peers, refusals) }),
     ...identity,
     phase: memberStatus.phase,
     learnt: memberStatus.learnt,

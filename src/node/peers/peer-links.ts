@@ -18,6 +18,7 @@ import type { Log } from '../../ports/log.js';
 import type {
   Epochs,
   Heartbeat,
+  HeartbeatReply,
   LinkEnd,
   LinkReceiver,
   PeerTransport,
@@ -28,7 +29,7 @@ import type {
 import { PendingFrameAcks, type FrameSink, type ReplySink } from './pending-replies.js';
 import { Outbox, type Draft, type FrameKind, type LinkMessage } from './outbox.js';
 import { NO_EPOCH, type PeerWalPositions } from './peer-wal-positions.js';
-import { newPeer, type Peer } from './peer.js';
+import { NEW_PROCESS, newPeer, recordHeartbeat, type Peer } from './peer.js';
 import { PeerClocks } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { InFlightFrames } from './in-flight-frames.js';
@@ -66,6 +67,7 @@ export class PeerLinks implements LinkReceiver {
   #timer: Timer | undefined;
   /** Whether only heartbeat traffic has arrived since the last heartbeat was sent. */
   #isQuiet = false;
+  #isStopping = false;
   #stopped = false;
 
   constructor(options: PeerLinksOptions) {
@@ -104,6 +106,22 @@ export class PeerLinks implements LinkReceiver {
     return peer?.votes === true && peer.liveness.reachable(this.#awakeMs());
   }
 
+  get peers(): Readonly<Peer>[] {
+    return [...this.#peers.values()];
+  }
+
+  /** Whether the peer is reachable and not stopping, so that requests can be forwarded to it. */
+  coordinates(id: string): boolean {
+    return this.reachable(id) && this.#peers.get(id)!.stoppingUntilMs <= this.#options.clock.monotonicMs();
+  }
+
+  /** Records a `stopping` refusal. It counts only briefly, because the peer may have passed it on from another node. */
+  refusedAsStopping(id: string): void {
+    const peer = this.#peers.get(id);
+    const untilMs = this.#options.clock.monotonicMs() + SUSPECT_AFTER_MS;
+    if (peer !== undefined) peer.stoppingUntilMs = Math.max(peer.stoppingUntilMs, untilMs);
+  }
+
   /** Whether the peer is connected, even if it does not vote. */
   isUp(id: string): boolean {
     return this.#peers.get(id)?.linkUp === true;
@@ -124,7 +142,16 @@ export class PeerLinks implements LinkReceiver {
     const { clock, transport, isFull } = this.#options;
     const ids = [...this.#peers.keys()].filter((id) => this.isUp(id));
     const space = isFull?.() === true && { isFull: true as const };
-    if (ids.length > 0) transport.send(ids, { kind: 'heartbeat', sentMs: clock.monotonicMs(), ...space });
+    const heartbeat = { kind: 'heartbeat', sentMs: clock.monotonicMs(), ...space } as const;
+    // A frame for several peers is encoded for the oldest of them, which would drop the flag.
+    if (this.#isStopping) for (const id of ids) transport.send([id], { ...heartbeat, isStopping: true });
+    else if (ids.length > 0) transport.send(ids, heartbeat);
+  }
+
+  /** Tells the connected peers that this node is stopping. */
+  announceStop(): void {
+    this.#isStopping = true;
+    this.announce();
   }
 
   isVoter(id: string): boolean {
@@ -233,7 +260,7 @@ export class PeerLinks implements LinkReceiver {
     const peer = this.#peers.get(end.process.node);
     if (peer === undefined || !this.#options.heard.met(end)) return false;
     if (peer.end?.process.incarnation !== end.process.incarnation) {
-      peer.votes = false;
+      Object.assign(peer, NEW_PROCESS);
       if (peer.end !== undefined) peer.coldUntilMs = Infinity;
     }
     peer.end = end;
@@ -257,6 +284,7 @@ export class PeerLinks implements LinkReceiver {
     if (peer === undefined) return;
     if (peer.linkUp && !this.#stopped) this.#options.log.warn({ peer: id, reason }, 'link down');
     peer.linkUp = false;
+    peer.view = undefined;
     this.#service.members.linkDown(id);
     peer.liveness.linkDown();
     this.#sent.lost(id);
@@ -283,6 +311,7 @@ export class PeerLinks implements LinkReceiver {
     peer.lastHeardMs = this.#options.clock.monotonicMs();
     if (frame.kind === 'heartbeat') {
       peer.liveness.heartbeat(this.#awakeMs());
+      peer.view = frame.view;
       this.clocks.heard(id, frame.sentMs, frame.clock);
       this.#service.users.heard(frame.users);
       return;
@@ -301,10 +330,23 @@ export class PeerLinks implements LinkReceiver {
   ): void {
     if (!this.#options.heard.isPresent(from)) return;
     this.#options.heard.heard(from, position, frame.kind === 'heartbeat' ? NO_EPOCH : frame.epochs.config);
-    const peer = this.#peers.get(from.node);
-    if (frame.kind !== 'heartbeat') this.#isQuiet = false;
-    else if (peer !== undefined) peer.isFull = frame.isFull === true;
+    if (frame.kind === 'heartbeat') return respond(this.#answerHeartbeat(from.node, frame));
+    this.#isQuiet = false;
     answerFrame(this.#service, this.#options.clock, from.node, frame, respond);
+  }
+
+  #answerHeartbeat(id: string, heartbeat: Heartbeat): HeartbeatReply {
+    const { clock } = this.#options;
+    const { members, users } = this.#service;
+    const peer = this.#peers.get(id);
+    if (peer !== undefined) recordHeartbeat(peer, heartbeat, clock.monotonicMs());
+    if (peer !== undefined && heartbeat.isStopping && peer.owesReplies === undefined) {
+      this.#flush();
+      peer.owesReplies = this.outstanding(id);
+    }
+    const hasReleasedCaller = peer?.owesReplies?.() === false;
+    const view = { votes: members.votes, reachesCaller: this.reachable(id), hasReleasedCaller };
+    return { kind: 'heartbeat', sentMs: heartbeat.sentMs, clock: clock.physicalMicros(), users: users.epoch, view };
   }
 
   #queue(kind: FrameKind, targets: readonly string[], message: LinkMessage, sink: ReplySink, token: number): void {

@@ -6,7 +6,7 @@ import type { Reply, Request } from '../../core/request.js';
 import type { RangeMessage } from '../../core/scan/range-rows.js';
 import type { UserListVersion } from '../../ports/access.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Epochs, Heartbeat, ReplyFrame, RequestFrame } from '../../ports/peers.js';
+import type { Epochs, ReplyFrame, RequestFrame } from '../../ports/peers.js';
 import type { ReplySink } from './pending-replies.js';
 import { ReplyBatcher } from './reply-batcher.js';
 import { handleBatch, type BatchReplica } from './batch-handler.js';
@@ -45,14 +45,12 @@ function needsSameEpochs(frame: RequestFrame): boolean {
 }
 
 export function answerFrame(
-  { replica, background, execute, epochs, members, scans, users }: PeerService,
+  { replica, background, execute, epochs, members, scans }: PeerService,
   clock: Clock,
   from: string,
-  frame: RequestFrame | Heartbeat,
+  frame: RequestFrame,
   respond: (frame: ReplyFrame) => void,
 ): void {
-  if (frame.kind === 'heartbeat')
-    return respond({ kind: 'heartbeat', sentMs: frame.sentMs, clock: clock.physicalMicros(), users: users.epoch });
   const own = epochs();
   const isSame = frame.epochs.policy === own.policy && frame.epochs.config === own.config;
   const current = isSame && members.votes;

@@ -1,7 +1,7 @@
 /** Connection and liveness state of one peer. */
 import { PeerLiveness } from '../../core/peers/peer-liveness.js';
 import { TransferProgress } from '../../core/peers/transfer-progress.js';
-import type { LinkEnd } from '../../ports/peers.js';
+import type { Heartbeat, LinkEnd, PeerView } from '../../ports/peers.js';
 
 export interface Peer {
   readonly id: string;
@@ -19,9 +19,27 @@ export interface Peer {
   coldUntilMs: number;
   /** Whether the peer's last heartbeat reported a full disk. */
   isFull: boolean;
+  /** The view in the last heartbeat reply on the current link. */
+  view: PeerView | undefined;
+  /** When the first and the last heartbeat of the peer's latest process arrived, on its link to this node. */
+  firstCallMs: number;
+  lastCallMs: number;
+  /** The peer counts as stopping until this time. Infinity once it has announced its stop. */
+  stoppingUntilMs: number;
+  /** Set by that announcement. Tests whether any request sent before it still awaits its reply. */
+  owesReplies: (() => boolean) | undefined;
   lastHeardMs: number;
   resetAtMs: number;
 }
+
+/** The fields that describe one process of the peer, before it has sent anything. */
+export const NEW_PROCESS = {
+  votes: false,
+  firstCallMs: Infinity,
+  lastCallMs: -Infinity,
+  stoppingUntilMs: -Infinity,
+  owesReplies: undefined,
+} as const;
 
 export function newPeer(id: string, nowMs: number): Peer {
   return {
@@ -30,10 +48,19 @@ export function newPeer(id: string, nowMs: number): Peer {
     progress: new TransferProgress(),
     linkUp: false,
     end: undefined,
-    votes: false,
     isFull: false,
     coldUntilMs: -Infinity,
+    view: undefined,
+    ...NEW_PROCESS,
     lastHeardMs: -Infinity,
     resetAtMs: -Infinity,
   };
+}
+
+/** Records a heartbeat that the peer has sent on its link to this node. */
+export function recordHeartbeat(peer: Peer, { isFull, isStopping }: Heartbeat, nowMs: number): void {
+  peer.isFull = isFull === true;
+  peer.firstCallMs = Math.min(peer.firstCallMs, nowMs);
+  peer.lastCallMs = nowMs;
+  if (isStopping) peer.stoppingUntilMs = Infinity;
 }

@@ -1,4 +1,4 @@
-/** Forwards a request to its key's first reachable replica. */
+/** Forwards a request to its key's first reachable replica that is not stopping (docs/protocol.md rule 25f). */
 import { withoutReservation } from '../../core/reservation.js';
 import { withoutNestedClaim } from '../../core/nested-failure.js';
 import type { Reply } from '../../core/request.js';
@@ -12,9 +12,13 @@ import { isTentative, isTransactional } from '../../core/register/operation.js';
 export class ForwardCall implements ReplySink, Ticking {
   readonly #context: CoordinatorContext;
   readonly #pending: PendingRequest;
+  readonly #routeAgain: () => void;
   #target = '';
+  /** Whether the target was already known to be stopping, so that no better one is left. */
+  #isLastResort = false;
 
-  constructor(context: CoordinatorContext, pending: PendingRequest) {
+  constructor(context: CoordinatorContext, pending: PendingRequest, routeAgain: () => void) {
+    this.#routeAgain = routeAgain;
     this.#context = context;
     this.#pending = pending;
   }
@@ -25,10 +29,12 @@ export class ForwardCall implements ReplySink, Ticking {
     const isUsable = (id: string): boolean => links.reachable(id) && canForwardTo(this.#context, id, request);
     // A replica with a full disk may lack recent writes.
     const isPlainRead = request.kind === 'get' && request.reservation === undefined;
-    const withSpace = isPlainRead ? replicas.find((id) => isUsable(id) && !links.isFull(id)) : undefined;
-    const target = withSpace ?? replicas.find(isUsable);
+    const isStaying = (id: string): boolean => isUsable(id) && links.coordinates(id);
+    const withSpace = isPlainRead ? replicas.find((id) => isStaying(id) && !links.isFull(id)) : undefined;
+    const target = withSpace ?? replicas.find(isStaying) ?? replicas.find(isUsable);
     if (target !== undefined) {
       this.#target = target;
+      this.#isLastResort = !links.coordinates(target);
       calls.begins(this);
       links.forward(target, links.supports(target, 'reservations') ? request : withoutReservation(request), this, 0);
     } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(refusals.incrementUnsupported());
@@ -36,8 +42,13 @@ export class ForwardCall implements ReplySink, Ticking {
   }
 
   onReply(_token: number, from: string, reply: PeerAnswer): void {
-    if (reply.kind === 'forwarded') this.#end(corrected(reply.reply));
-    else this.#fail(`the request was forwarded to ${from}, but the link to it was lost`);
+    if (reply.kind !== 'forwarded')
+      return this.#fail(`the request was forwarded to ${from}, but the link to it was lost`);
+    const isRefused = reply.reply.kind === 'error' && reply.reply.error.reason === 'stopping';
+    if (!isRefused || this.#isLastResort || this.#pending.isAnswered) return this.#end(corrected(reply.reply));
+    this.#context.calls.ends(this);
+    this.#context.links.refusedAsStopping(from);
+    this.#routeAgain();
   }
 
   tick(nowMs: number): void {

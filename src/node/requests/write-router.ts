@@ -87,7 +87,9 @@ export class WriteRouter implements ForwardingNode {
     const { links } = this.context;
     const roundTripMs = links.clocks.baseRoundTripMs(replica);
     if (roundTripMs >= SLOW_MS && !canAnswerInTime(roundTripMs, request)) return false;
-    return links.reachable(replica) && links.canSend(replica) && startedMs >= (this.#avoidedUntilMs.get(replica) ?? 0);
+    return (
+      links.coordinates(replica) && links.canSend(replica) && startedMs >= (this.#avoidedUntilMs.get(replica) ?? 0)
+    );
   }
 
   /** A node of an older release may forward the same request twice. */

@@ -118,7 +118,9 @@ test('subscribers are notified when the node stops', async (t) => {
       () => (ended += 1),
     ),
   );
-  await node.stop();
+  const stopped = node.stop();
+  cluster.timeline.settle();
+  await stopped;
   t.is(ended, 1);
 });
 

@@ -145,7 +145,7 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
     memoryBytes: memoryUsage.rss(),
     peers,
     repair,
-    members: membersMessage(memberStatus, members),
+    members: membersMessage({ ...memberStatus, reason: stats.linksReason ?? memberStatus.reason }, members),
   };
 }
 
