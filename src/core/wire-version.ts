@@ -41,6 +41,8 @@ const FEATURE_VERSIONS = {
   transactions: 12,
   /** Nodes store record headers beside their pointers. A store that has them needs a conversion before a rollback. */
   recordHeaders: 13,
+  /** A heartbeat says whether its sender is stopping or full, and the reply says how the responder sees the sender. */
+  heartbeatFlags: 13,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

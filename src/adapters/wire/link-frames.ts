@@ -29,6 +29,7 @@ import { CodecError } from './codec-error.js';
 import { replicationCodec, readMutations, requestOf } from './replication-codec.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
+import { readHeartbeatFlags, writeHeartbeatFlags } from './heartbeat-flags.js';
 import { CLUSTER_NAME_BYTES_MAX, HELLO_NODES_MAX, readWireVersion } from './pipe-frames.js';
 import { peerMessages, readMessages, repairRequests, writeMessages } from './message-codec.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
@@ -107,6 +108,7 @@ export function encodeRequestFrame(
   if (frame.kind === 'heartbeat') {
     writer.number(HEARTBEAT);
     writer.number(frame.sentMs);
+    writeHeartbeatFlags(writer, frame, wireVersion);
     return writer.finish();
   }
   const kind = kindNumberOf(frame, wireVersion);
@@ -231,7 +233,7 @@ function readLinkRequest(reader: FrameReader): LinkRequest {
 }
 
 function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Heartbeat {
-  if (kind === HEARTBEAT) return { kind: 'heartbeat', sentMs: reader.number() };
+  if (kind === HEARTBEAT) return { kind: 'heartbeat', sentMs: reader.number(), ...readHeartbeatFlags(reader) };
   const id = reader.uint(FRAME_ID_MAX);
   const bulk = reader.bool();
   const epochs = readEpochs(reader);

@@ -8,6 +8,7 @@ import { CodecError } from './codec-error.js';
 import { inParts, peerReplyBytes, repairReplyBytes, replyBytes } from './frame-splitting.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
+import { readPeerView, writePeerView } from './heartbeat-flags.js';
 import { FRAME_ID_MAX, readLinkHello, type LinkHello, type PositionedFrame } from './link-frames.js';
 import { areSamePromise } from './columns/consensus-columns.js';
 import { readNumbers, writeNumbers } from './columns/number-column.js';
@@ -53,6 +54,7 @@ export function encodeReplyFrame(frame: ReplyFrame, position: number, wireVersio
     writer.number(frame.sentMs);
     writer.number(frame.clock);
     writer.number(frame.users);
+    writePeerView(writer, frame, wireVersion);
     return writer.finish();
   }
   const isRepeated =
@@ -105,7 +107,7 @@ function readLinkReply(reader: FrameReader): LinkReply {
 function readReplyFrame(reader: FrameReader, kind: number): ReplyFrame {
   if (kind === HEARTBEAT) {
     const fields = { sentMs: reader.number(), clock: reader.uint(Number.MAX_SAFE_INTEGER) };
-    return { kind: 'heartbeat', ...fields, users: reader.uint(Number.MAX_SAFE_INTEGER) };
+    return { kind: 'heartbeat', ...fields, users: reader.uint(Number.MAX_SAFE_INTEGER), ...readPeerView(reader) };
   }
   const to = reader.uint(FRAME_ID_MAX);
   const bulk = reader.bool();
