@@ -28,7 +28,7 @@ export const METADATA_ENTRY_PREFIX = 'n';
 export const VALUE_FILE_PREFIX = 'o';
 const METADATA_PREFIX = 'm';
 
-const FORMAT_KEY = `${METADATA_PREFIX}format`;
+export const FORMAT_KEY = `${METADATA_PREFIX}format`;
 const FORMAT = '3';
 /** The format of a store that has value files. Releases before 0.3.0 refuse it. */
 const FORMAT_WITH_VALUE_FILES = '4';
@@ -91,7 +91,7 @@ export async function openLevelDatabase(folder: string, tuning: LevelTuning): Pr
     await database.open();
     reserveKeyBuffer(database);
     if (expected !== undefined) await checkReplay(folder, expected, (key) => database.getSync(key, BYTE_KEYS));
-    checkFormat(database, folder);
+    checkFormat(formatOf(database), folder);
     return opened;
   } catch (error) {
     // A process that has taken the lock in the meantime now owns the files.
@@ -184,8 +184,7 @@ function formatOf(database: LevelDatabase): string | undefined {
   return found && new TextDecoder().decode(found);
 }
 
-function checkFormat(database: LevelDatabase, folder: string): void {
-  const format = formatOf(database);
+export function checkFormat(format: string | undefined, folder: string): void {
   if (format === undefined || [FORMAT_BEFORE, ...Object.values(FORMATS)].includes(format)) return;
   throw permanentRefusal(
     'UNAVAILABLE',

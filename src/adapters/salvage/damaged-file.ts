@@ -3,7 +3,7 @@ import { open, readdir, readFile } from 'node:fs/promises';
 
 const PAGE_BYTES = 4_096;
 
-export interface DamagedFile {
+interface DamagedFile {
   /** Zeros stand in for unreadable pages. Empty for a missing file. */
   readonly bytes: Buffer;
   readonly hasBadPages: boolean;

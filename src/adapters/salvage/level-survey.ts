@@ -15,7 +15,7 @@ export interface SurveyedTable extends KeySpan {
   readonly readableBlocks: number;
 }
 
-export interface LoggedEntry extends LevelEntry {
+interface LoggedEntry extends LevelEntry {
   /** Whether an earlier write in LevelDB's logs is unreadable. */
   readonly followsDamage: boolean;
 }

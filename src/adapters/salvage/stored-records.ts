@@ -16,15 +16,9 @@ import {
 import { VALUE_FILE_BYTES } from '../disk/value-files.js';
 import { pointerIn, recordAt } from '../disk/value-pointer.js';
 import { byteKey, textKey, type ByteKey } from './byte-keys.js';
-import { hasCode, isBadSector, numberedFiles, numberOf, readDamagedFile } from './damaged-file.js';
+import { hasCode, isBadSector, numberedFiles, readDamagedFile } from './damaged-file.js';
 
 const OPEN_FILES_MAX = 64;
-
-/** An intact entry of a value file, which may be garbage. */
-export interface UnlinkedEntry extends EntryLocation {
-  readonly key: ByteKey;
-  readonly accepted: Ballot;
-}
 
 /** `unread` is the accepted ballot of an unreadable record, or none if that is unknown. */
 interface StoredRecord {
@@ -52,21 +46,17 @@ export class StoredRecords {
     return { unread: record?.accepted ?? NO_BALLOT };
   }
 
-  /** Finds records without the help of pointers, in the newest file first. */
-  async *unlinked(isWanted: (key: ByteKey) => boolean): AsyncGenerator<UnlinkedEntry> {
-    for (const name of (await numberedFiles(this.folder, /^\d+\.val$/)).reverse()) {
+  /** Yields the key and the encoded record of every intact entry in the value files, including garbage. */
+  async *unlinked(): AsyncGenerator<[ByteKey, Uint8Array]> {
+    for (const name of await numberedFiles(this.folder, /^\d+\.val$/)) {
       const { bytes } = await readDamagedFile(join(this.folder, name));
       for (let offset = 0; offset + ENTRY_HEAD_BYTES < bytes.length;) {
-        const found = intactEntryAt(bytes, numberOf(name), offset);
-        if (found !== undefined && isWanted(found.key)) yield found;
-        offset += found?.length ?? 1;
+        const entry = entryAt(bytes, offset);
+        const record = entry.length === bytes.readUInt32LE(offset) ? intactRecordIn(entry) : undefined;
+        if (record !== undefined) yield [byteKey(keyOfEntry(entry)), record];
+        offset += record === undefined ? 1 : entry.length;
       }
     }
-  }
-
-  readUnlinked(found: UnlinkedEntry): ReplicaRecord | undefined {
-    const entry = this.#entryAt(found);
-    return entry && unlessMalformed(() => decodeRecord(recordOfEntry(textKey(found.key), entry, found)));
   }
 
   close(): void {
@@ -89,14 +79,15 @@ export class StoredRecords {
   }
 }
 
-function intactEntryAt(content: Buffer, file: number, offset: number): UnlinkedEntry | undefined {
-  const length = content.readUInt32LE(offset);
-  if (length <= ENTRY_HEAD_BYTES || offset + length > content.length) return undefined;
-  const entry = entryAt(content, offset);
-  if (keyEndOf(entry) >= length) return undefined;
-  const location = { file, offset, length, recordBytes: VALUE_FILE_BYTES };
-  const record = unlessMalformed(() => decodeRecord(recordOfEntry(keyOfEntry(entry), entry, location)));
-  return record && { ...location, key: byteKey(keyOfEntry(entry)), accepted: record.accepted };
+function intactRecordIn(entry: Buffer): Uint8Array | undefined {
+  if (entry.length <= ENTRY_HEAD_BYTES || keyEndOf(entry) >= entry.length) return undefined;
+  // Without a pointer, only a limit of the record's size is known.
+  const location = { file: 0, offset: 0, length: entry.length, recordBytes: VALUE_FILE_BYTES };
+  return unlessMalformed(() => {
+    const encoded = recordOfEntry(keyOfEntry(entry), entry, location);
+    decodeRecord(encoded);
+    return encoded;
+  });
 }
 
 function unlessMalformed<T>(decode: () => T): T | undefined {

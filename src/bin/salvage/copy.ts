@@ -1,5 +1,13 @@
 /** What one data folder knows about one key, and how the write-ahead log (WAL) changes that. */
-import { compareBallots, NO_BALLOT, sameBallot, successor, type Ballot } from '../../core/register/ballot.js';
+import {
+  compareBallots,
+  maxBallot,
+  NO_BALLOT,
+  sameBallot,
+  successor,
+  type Ballot,
+} from '../../core/register/ballot.js';
+import { isDamaged } from '../../core/register/damaged-record.js';
 import { KEEP_EXPIRY, readsState, type Mutation } from '../../core/register/operation.js';
 import { applyOwnerWrite, type OwnerWriteContext, type OwnerWriteMessage } from '../../core/register/owner-path.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -16,10 +24,9 @@ export interface Copy {
   readonly isUnlinked?: boolean | undefined;
 }
 
-export type WalChange = { readonly position: number } & (
+export type WalChange =
   | { readonly record: ReplicaRecord | null }
-  | { readonly message: OwnerWriteMessage; readonly context: OwnerWriteContext }
-);
+  | { readonly message: OwnerWriteMessage; readonly context: OwnerWriteContext };
 
 export function acceptedOf({ record }: Pick<Copy, 'record'>): Ballot {
   return record?.accepted ?? NO_BALLOT;
@@ -29,6 +36,8 @@ export function acceptedOf({ record }: Pick<Copy, 'record'>): Ballot {
 export function withChange(copy: Copy, change: WalChange, isLatest: boolean): Copy {
   if ('record' in change) {
     const record = change.record ?? undefined;
+    // A node logs only the header of a record whose value it has found damaged.
+    if (isDamaged(record)) return withUnread(copy, record!.accepted, isLatest);
     if (isLatest) return { record, isCertain: true };
     return compareBallots(acceptedOf({ record }), acceptedOf(copy)) > 0 ? { ...copy, record, isUnlinked: false } : copy;
   }
@@ -39,8 +48,12 @@ export function withChange(copy: Copy, change: WalChange, isLatest: boolean): Co
   const empty = { promised: parent, accepted: parent, state: State.absent(0), maxOpTime: 0 };
   const base = hasParent ? copy.record : isSelfContained(operation.mutation) ? empty : undefined;
   const record = base && applyOwnerWrite(base, operation, change.context)?.record;
-  if (record === undefined) return { ...copy, isCertain: isLatest, unread: successor(parent) };
+  if (record === undefined) return withUnread(copy, successor(parent), isLatest);
   return isLatest ? { record, isCertain: true } : { ...copy, record, isUnlinked: false };
+}
+
+function withUnread(copy: Copy, ballot: Ballot, isLatest: boolean): Copy {
+  return { ...copy, isCertain: isLatest, unread: maxBallot(copy.unread ?? NO_BALLOT, ballot) };
 }
 
 function isSelfContained(mutation: Mutation): boolean {

@@ -1,10 +1,12 @@
 /** Merges the readable records of stopped nodes into a backup, and reports the rest. */
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backupOf } from '../../adapters/backup/backup-files.js';
 import { saveBackup } from '../../adapters/backup/backup-folder.js';
 import type { BackupEntry } from '../../adapters/backup/part-files.js';
 import { encodeRecord } from '../../adapters/disk/record-codec.js';
 import { ALL_KEYS, SpanSet, textKey, type ByteKey, type KeySpan } from '../../adapters/salvage/byte-keys.js';
+import { KeySorter } from '../../adapters/salvage/key-sorter.js';
 import { StoredRecords } from '../../adapters/salvage/stored-records.js';
 import { isReserved } from '../../core/idempotency-record.js';
 import { USERS_KEY } from '../../core/permissions.js';
@@ -29,7 +31,7 @@ export interface ListedKey {
   readonly key: string;
 }
 
-export interface SalvageOptions {
+interface SalvageOptions {
   readonly sources: readonly SourceFolder[];
   readonly cluster: string;
   /** The backup folder. */
@@ -60,7 +62,7 @@ const PAGE_BYTES = 1024 * 1024;
 export async function salvageFolders(options: SalvageOptions): Promise<Salvaged> {
   const sources: SpooledSource[] = [];
   for (const source of options.sources)
-    sources.push(await spoolSource(source, new CopySpool(join(options.scratch, `copies${sources.length}`)), options));
+    sources.push(await spoolSource(source, join(options.scratch, `source${sources.length}`), options));
   const vote = new ReplicaVote(sources);
   const merge = new Merge(sources, vote, options.onListed);
   const progress = options.progress(`write ${options.to}`, undefined, 'keys');
@@ -78,7 +80,7 @@ export async function salvageFolders(options: SalvageOptions): Promise<Salvaged>
 
 async function spoolSource(
   { folder, node }: SourceFolder,
-  spool: CopySpool,
+  scratchPrefix: string,
   { progress: start }: SalvageOptions,
 ): Promise<SpooledSource> {
   let checking: Progress | undefined;
@@ -86,19 +88,24 @@ async function spoolSource(
     (checking ??= start(`check ${folder}`, total, 'tables')).update(done),
   ).finally(() => checking?.stop());
   const records = new StoredRecords(join(folder, 'store'));
+  const [spool, sorter] = [new CopySpool(scratchPrefix), new KeySorter(scratchPrefix)];
   const reading = start(`read ${folder}`, undefined, 'keys');
   async function* needed(): AsyncGenerator<[ByteKey, Copy]> {
     let count = 0;
-    for await (const [key, copy] of copiesOf(survey, records)) {
+    for await (const [key, copy] of copiesOf(survey, records, sorter)) {
       if (isReserved(key) && key !== USERS_KEY && slotNumber(key) === undefined) continue;
       reading.update((count += 1));
       yield [key, copy];
     }
   }
-  await spool.write(needed()).finally(() => {
+  try {
+    await spool.write(needed());
+  } finally {
     reading.stop();
     records.close();
-  });
+    await sorter.close();
+  }
+  await rm(scratchPrefix, { recursive: true });
   const { metadata, wal, lastMissing, checkpoint } = survey;
   const unread = [...records.unreadByFile].map(([name, count]) => ({
     file: join('store', name),

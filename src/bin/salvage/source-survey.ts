@@ -1,6 +1,7 @@
 /** Examines one node's damaged data folder: what can be read, what cannot, and what the node knew of its cluster. */
 import { join } from 'node:path';
-import { METADATA_ENTRY_PREFIX, RECORD_PREFIX } from '../../adapters/disk/level-database.js';
+import { metadataKey } from '../../adapters/disk/level-changes.js';
+import { checkFormat, FORMAT_KEY, RECORD_PREFIX } from '../../adapters/disk/level-database.js';
 import { needsUndo, UNDO_FOLDER } from '../../adapters/disk/level-undo.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
 import { SpanSet, withinPrefix, type KeySpan } from '../../adapters/salvage/byte-keys.js';
@@ -13,7 +14,6 @@ import { readBatch } from '../../node/log/batch-codec.js';
 import { CHECKPOINT, checkpointFrom, FLUSHED, flushedFrom } from '../../node/log/checkpoints.js';
 import type { Checkpoint } from '../../node/log/write-ahead-log.js';
 import { decodeMetadata, type PersistentMetadata } from '../../node/replica/persistent-metadata.js';
-import { METADATA_SPACES, type MetadataSpace } from '../../ports/store.js';
 
 /** A part of a data folder that cannot be read. */
 export interface Damage {
@@ -38,10 +38,6 @@ export interface SourceSurvey {
   readonly damage: readonly Damage[];
 }
 
-export function metadataPrefix(space: MetadataSpace): string {
-  return `${METADATA_ENTRY_PREFIX}${METADATA_SPACES.indexOf(space)}`;
-}
-
 export async function surveySource(
   folder: string,
   onTable?: (done: number, total: number) => void,
@@ -50,12 +46,14 @@ export async function surveySource(
   // After a killed start, the links in the undo folder hold the database. If they are older, the WAL reveals it.
   const isUndone = await needsUndo(store).catch(() => true);
   const level = await surveyLevel(isUndone ? join(store, UNDO_FOLDER) : store, onTable);
+  const [format] = await entriesUnder(level, FORMAT_KEY);
+  checkFormat(format?.value?.toString(), store);
   const stored = await checkpointOf(level);
   const wal = await surveyWal(join(folder, 'log'), stored?.id);
   const gaps = level.tables.flatMap((table) => table.gaps);
   // Store format 2 has no WAL.
   const hasWal = stored !== undefined || wal.segments > 0;
-  const isComplete = level.damagedLogs.length === 0 && !new SpanSet(gaps).has(metadataPrefix('log') + CHECKPOINT);
+  const isComplete = level.damagedLogs.length === 0 && !new SpanSet(gaps).has(metadataKey('log', CHECKPOINT));
   const checkpoint = stored?.position ?? (!hasWal && isComplete ? 0 : -1);
   const missing = hasWal ? missingPositions(wal, Math.max(checkpoint, await flushedOf(level))) : [];
   const needed = missing
@@ -99,12 +97,12 @@ async function entriesUnder(level: LevelSurvey, prefix: string): Promise<NewestE
 /** A checkpoint that follows a damaged write in LevelDB's log may cover that write, so this returns an earlier one. */
 async function checkpointOf(level: LevelSurvey): Promise<Checkpoint | undefined> {
   const logged = level.logged.filter(({ followsDamage }) => !followsDamage);
-  const [entry] = await entriesUnder({ ...level, logged }, metadataPrefix('log') + CHECKPOINT);
+  const [entry] = await entriesUnder({ ...level, logged }, metadataKey('log', CHECKPOINT));
   return entry?.value && checkpointFrom(entry.value);
 }
 
 async function flushedOf(level: LevelSurvey): Promise<number> {
-  const [entry] = await entriesUnder(level, metadataPrefix('log') + FLUSHED);
+  const [entry] = await entriesUnder(level, metadataKey('log', FLUSHED));
   return entry?.value === undefined ? 0 : flushedFrom(entry.value);
 }
 
@@ -124,7 +122,7 @@ function missingPositions(
 }
 
 async function metadataOf(level: LevelSurvey, wal: WalSurvey, checkpoint: number): Promise<PersistentMetadata> {
-  const prefix = metadataPrefix('meta');
+  const prefix = metadataKey('meta', '');
   const stored = await entriesUnder(level, prefix);
   const values = new Map<string, Uint8Array | undefined>(stored.map(({ key, value }) => [key, value]));
   const isHidden = level.tables.some(({ gaps }) => gaps.some((gap) => withinPrefix(gap, prefix) !== undefined));

@@ -20,7 +20,13 @@ import type { MetadataChange, StoreBatch } from '../../../src/ports/store.js';
 import { openedNodeStore } from '../../adapters/disk/opened-node-store.js';
 import { ballotAt, INCARNATION, recordOf, textOf, TIME } from '../../conformance/records.js';
 
-export const KEYS = [...Array.from({ length: 300 }, (_, at) => `key/${String(at).padStart(3, '0')}`), 'ü/\u{1f511}'];
+export const KEYS = [
+  ...Array.from({ length: 300 }, (_, at) => `key/${String(at).padStart(3, '0')}`),
+  'ü/\u{1f511}',
+  'key/1',
+  'key/1\0',
+  'key/1\0\0a',
+];
 
 /** Small enough that the WAL reuses its segments, and so cannot replace what LevelDB loses. */
 const SEGMENT_BYTES = 30_000;
@@ -38,7 +44,12 @@ export function nodeMetadata(nodes: readonly string[]): MetadataChange[] {
 /** Opens the store, writes the batches and closes it, which moves them into LevelDB. */
 export async function writeBatches(folder: string, batches: Iterable<StoreBatch>, segmentBytes = SEGMENT_BYTES) {
   const tuning = { writeBufferBytes: 64 * 1024 };
-  const store = await openedNodeStore(folder, { segmentBytes, tuning, frames: replayOf(replicationCodec) });
+  const store = await openedNodeStore(folder, {
+    segmentBytes,
+    tuning,
+    recordHeaders: () => true,
+    frames: replayOf(replicationCodec),
+  });
   for (const batch of batches)
     await new Promise((resolve, reject) => store.write(batch, (error) => (error ? reject(error) : resolve(null))));
   await store.close();

@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { crc32 } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
+import { Level } from 'level';
+import { headerOf } from '../../../src/core/register/damaged-record.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { INITIAL_MEMBERSHIP_CONFIG } from '../../../src/core/members/membership-config.js';
 import { entriesIn } from '../../../src/core/log/entry.js';
@@ -151,6 +153,30 @@ test('the keys of a missing value file are listed as lost', async (t) => {
     [[...valuesOf(result)], [...result.listed], result.ranges],
     [[['small', 'value']], [['large', 'lost']], []],
   );
+});
+
+test('a record of which a node has only logged the header is listed as lost', async (t) => {
+  const [folder] = (await emptyNodes(t, ['n1'])) as [string];
+  await writeAndCrash(folder, [{ records: [{ key: 'a', record: headerOf(recordOf()) }], metadata: [] }]);
+  const result = await salvage(folder);
+  t.deepEqual([result.records.size, [...result.listed]], [0, [['a', 'lost']]]);
+});
+
+test('an older copy is listed if the pointer of a damaged value shows a newer ballot', async (t) => {
+  const [n1, n2, n3] = (await emptyNodes(t, NODES)) as [string, string, string];
+  await writeTables(n1, [[put('newer', LARGE_VALUE, 2), put('same', LARGE_VALUE, 1)]]);
+  rmSync(filesLike(n1, /\.val$/)[0]!);
+  for (const folder of [n2, n3]) await writeBatches(folder, [put('newer', 'old', 1), put('same', LARGE_VALUE, 1)]);
+  t.deepEqual([...(await salvage(n1, n2, n3)).listed], [['newer', 'outdated']]);
+  t.deepEqual([...(await salvage(n1, n2)).listed], [['newer', 'outdated']]);
+});
+
+test('a store of an unknown format is refused', async (t) => {
+  const [folder] = (await emptyNodes(t, ['n1'])) as [string];
+  const database = new Level(join(folder, 'store'));
+  await database.put('mformat', '99');
+  await database.close();
+  await t.throwsAsync(salvage(folder), { message: /has format 99/ });
 });
 
 test('entries after a damaged WAL entry are read, and its position is listed', async (t) => {
