@@ -2,11 +2,7 @@
 import { FulcrumError, messageOf, permanentRefusal } from '../../core/errors.js';
 import { CodecError } from '../wire/codec-error.js';
 
-/** The remedy for an unreadable data folder. */
-export const DAMAGED_FOLDER_ADVICE =
-  'Move the folder away and restart the node, which then recovers its data from its peers. Keep the folder until the node is a voter again';
-
-/** Reports corrupt stored data. The store was not modified. */
+/** Reports corrupt stored data. The store was not modified. The remedy depends on the other nodes (last-copy.ts). */
 export class DamagedStore extends FulcrumError {}
 
 /** Reports a write-ahead log that lacks acknowledged writes, of which no other node has a copy. */
@@ -30,8 +26,7 @@ export function damagedBefore(message: string): DamagedStore {
 export function openFailure(folder: string, cause: unknown): FulcrumError {
   if (cause instanceof DamagedStore || cause instanceof TruncatedLog) return cause;
   if (isDamage(cause)) {
-    const what = `The store in ${folder} is damaged: ${innermostMessage(cause)}. It was not opened, and nothing in it was changed`;
-    const message = `${what}. ${DAMAGED_FOLDER_ADVICE}.`;
+    const message = `The store in ${folder} is damaged: ${innermostMessage(cause)}. It was not opened, and nothing in it was changed.`;
     return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
   }
   return permanentRefusal('UNAVAILABLE', openMessage(folder, cause), cause);

@@ -31,6 +31,7 @@ import { InProcessTransport } from '../../node/in-process-transport.js';
 import { ChangeLog } from '../../node/watch/change-log.js';
 import { isNodeExposed } from './exposure.js';
 import { publishHealth } from './grpc-health.js';
+import { openUnlessReplaceable } from './last-copy.js';
 import { loadUsers } from './node-users.js';
 import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 import type { Kv } from '../../ports/kv.js';
@@ -42,7 +43,7 @@ import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
 import { checkWireVersionFor, localNodeVersion, storeFormatAt } from './node-version.js';
 import { NodeDisk } from './node-disk.js';
-import { openNodeStore, type NodeStoreOptions } from './node-store.js';
+import { openNodeStore } from './node-store.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
 import { clusterOf, dialledBy, helloOf, startingMetadata, type Cluster } from './initial-membership.js';
@@ -100,6 +101,7 @@ export class NodeAssembly {
   readonly #disk: NodeDisk;
   readonly #startup: StartupReporter;
   readonly #memoryScale = memoryScale();
+  readonly #waits = new AbortController();
   #stopping = false;
   /** Cleared at shutdown, because stopped links list no peers and so report this node's own wire version. */
   #runningLinks: GrpcLinks | undefined;
@@ -130,8 +132,9 @@ export class NodeAssembly {
     }
   }
 
-  /** Makes a start or a write that waits for disk space fail, so that the process can end. */
-  stopWaitingForSpace(): void {
+  /** Makes a start or a write that waits for disk space or for peers fail, so that the process can end. */
+  stopWaiting(): void {
+    this.#waits.abort();
     void this.#disk.stop();
   }
 
@@ -200,10 +203,16 @@ export class NodeAssembly {
     const isOnlyCopy = Math.min(topology.replicas, topology.nodes.length) === 1;
     const wal = { frames: replayOf(replicationCodec), took: this.#changes.took, onFatal: this.#options.onFatal };
     const options = { ...system, ...wal, folder, log, isOnlyCopy };
-    const damage = topology.nodes.length === 1 ? undefined : await readDamageMarker(folder);
+    const damage = isOnlyCopy ? undefined : await readDamageMarker(folder);
     const open = (): Promise<WalStore> => this.#disk.withSpace(() => openNodeStore(options));
-    const opening = damage === undefined ? open() : Promise.reject(damagedBefore(damage));
-    const real = await opened(opening.catch((error: unknown) => this.#replaceCorruptStore(options, error)));
+    const openUnmarked = damage === undefined ? open : () => Promise.reject(damagedBefore(damage));
+    const onWait = (step: string): void => void (this.#startup.progress = { step });
+    const lastCopy = { ...this.#options, node: self.node, onWait, signal: this.#waits.signal };
+    const real = await opened(
+      openUnlessReplaceable(openUnmarked, lastCopy).then((found) =>
+        found instanceof DamagedStore ? this.#replaceCorruptStore(open, found) : found,
+      ),
+    );
     this.#isIntact = dataFolder.isOriginal && real.isIntact;
     const store = this.#platform.store(real);
     this.#undo.push(() => store.close());
@@ -214,16 +223,15 @@ export class NodeAssembly {
   }
 
   /** Moves a corrupt store aside and opens an empty one. The node then recovers its data from its peers. */
-  async #replaceCorruptStore(options: NodeStoreOptions, error: unknown): Promise<WalStore> {
-    const { topology, log } = this.#options;
-    if (!(error instanceof DamagedStore) || topology.nodes.length === 1) throw error;
-    const aside = await setAside(options.folder);
+  async #replaceCorruptStore(open: () => Promise<WalStore>, error: DamagedStore): Promise<WalStore> {
+    const { folder, log } = this.#options;
+    const aside = await setAside(folder);
     log.error(
       { error: error.message, aside },
       'The store is damaged and was moved aside; recovering data from the other nodes',
     );
     this.#lossEvidence = 'its disk was damaged';
-    return openNodeStore(options);
+    return open();
   }
 
   /** Loads the node's persistent metadata, flagging possible data loss if the store was corrupt. */

@@ -93,7 +93,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     });
   const incarnation = systemRandom.hex64();
   let assembly = assemble(incarnation);
-  const stopRequest = requestToStop(log, options).finally(() => assembly.stopWaitingForSpace());
+  const stopRequest = requestToStop(log, options).finally(() => assembly.stopWaiting());
   const { address, http } = await assembly.start();
   log.info({ address, http, incarnation, release: packageVersion() }, 'The node listens');
   for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);

@@ -120,10 +120,7 @@ test('a LevelDB log that is corrupt before its last write is rejected, not trunc
     const damaged = Buffer.from(content);
     damaged[at]! ^= 1 << (at % 8);
     await writeFile(log, damaged);
-    t.regex(
-      (await refusal(t, folder)).message,
-      /is damaged: .*log is damaged at byte \d+.*Move the folder away and restart the node/,
-    );
+    t.regex((await refusal(t, folder)).message, /is damaged: .*log is damaged at byte \d+.*nothing in it was changed/);
   }
   // Simulate pages in the middle of a record that never reached the disk.
   await writeFile(log, Buffer.from(content).fill(0, 32_768, 65_536));
@@ -191,7 +188,7 @@ test('a store without its CURRENT file is rejected, not treated as new', async (
   await rename(join(folder, 'CURRENT'), `${folder}-current`);
   t.teardown(() => rm(`${folder}-current`, { force: true }));
   const files = (await readdir(folder)).sort();
-  t.regex((await refusal(t, folder)).message, /damaged.*Move the folder away and restart the node/);
+  t.regex((await refusal(t, folder)).message, /damaged.*nothing in it was changed/);
   // The failed open must not create an empty store that the next start would use.
   t.deepEqual((await readdir(folder)).sort(), files);
   await rename(`${folder}-current`, join(folder, 'CURRENT'));

@@ -62,7 +62,7 @@ test('a torn last WAL entry is discarded, but damage to an earlier entry is repo
   t.is(torn.position, 3);
   await torn.close();
   const error = await t.throwsAsync(openedNodeStore(await damagedAt('second')), { instanceOf: FulcrumError });
-  t.regex(error.message, /is damaged: .*entry 2 of the log is wrong.*Move the folder away and restart the node/);
+  t.regex(error.message, /is damaged: .*entry 2 of the log is wrong.*nothing in it was changed/);
   await store.close();
 });
 
@@ -71,7 +71,7 @@ test('a folder that has lost its WAL or its LevelDB store is rejected', async (t
   const store = await openedNodeStore(folder);
   await write(store, [{ key: 'k', record: textRecord('v') }]);
   await store.close();
-  const damaged = { instanceOf: FulcrumError, message: /is damaged: .*Move the folder away and restart the node/ };
+  const damaged = { instanceOf: FulcrumError, message: /is damaged: .*nothing in it was changed/ };
   for (const part of ['log', 'store']) {
     const copy = await afterPowerCut(t, folder);
     await rm(join(copy, part), { recursive: true });
