@@ -25,13 +25,21 @@ export class Release {
   readonly entries: ReadonlyMap<string, string>;
   readonly #bin: string;
 
-  constructor(folder: string) {
+  constructor(
+    folder: string,
+    private readonly variables: Readonly<Record<string, string>> = {},
+  ) {
     this.folder = resolve(folder);
     if (!existsSync(join(folder, 'dist')))
       throw new Error(`${folder} is not a built release. Run "npm run build" there.`);
     const { bin, exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
     this.entries = new Map(Object.entries(exports).map(([name, target]) => [name, resolve(folder, fileOf(target))]));
     this.#bin = resolve(folder, bin.fulcrum);
+  }
+
+  /** Returns this release with its nodes held at a wire version. */
+  heldAt(wireVersion: number): Release {
+    return new Release(this.folder, { FULCRUM_WIRE_VERSION: String(wireVersion) });
   }
 
   load<Module = object>(entry: string): Promise<Module> {
@@ -53,7 +61,7 @@ export class Release {
 
   /** Starts a long-running `fulcrum` command, which ends when this process exits. */
   spawn(...args: string[]): ChildProcessWithoutNullStreams {
-    const child = spawn(process.execPath, [this.#bin, ...args], { env });
+    const child = spawn(process.execPath, [this.#bin, ...args], { env: { ...env, ...this.variables } });
     const kill = (): void => void child.kill('SIGKILL');
     process.once('exit', kill);
     return child.once('exit', () => process.off('exit', kill));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { randomFreePorts } from '../../cluster/processes/ports.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
@@ -12,6 +12,7 @@ import { writeClusterFile } from '../../src/adapters/cluster-file/cluster-file.j
 import { wholeNumber } from '../../src/bin/arguments.js';
 import { messageOf } from '../../src/core/errors.js';
 import type { Client } from '../../src/index.js';
+import { LargeValues } from './large-values.js';
 import { buildRelease, CURRENT, Release, terminate } from './release.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import { checkOldReleaseWithZones } from './zones-and-old-release.js';
@@ -77,7 +78,10 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   await using oldClient = await old.connect(options);
   await using newClient = await CURRENT.connect(options);
   const load = new UpgradeLoad({ old: oldClient, new: newClient });
-  const steps = [CURRENT, old].flatMap((release) => IDS.map((id) => ({ id, release })));
+  const held = CURRENT.heldAt(Number(/(\d+)\D*$/.exec((await old.run('version')).stdout)![1]));
+  const phases = { upgrading: CURRENT, holding: held, 'rolling back': old };
+  const steps = Object.entries(phases).flatMap(([verb, release]) => IDS.map((id) => ({ id, verb, release })));
+  const large = new LargeValues(topology.nodes.map(({ folder: own }) => resolve(folder, own)));
   const hasTransactions = /^\s+transactions /m.test((await old.run('--help')).stdout);
   const advance = async (step: number): Promise<void> => {
     await load.advance(operations);
@@ -85,12 +89,15 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   };
   try {
     await load.start();
+    await large.write(oldClient);
     await advance(0);
-    for (const [index, { id, release }] of steps.entries()) {
-      progress(`${index + 1}/${steps.length} ${release === old ? 'rolling back' : 'upgrading'} ${id}`);
+    for (const [index, { id, verb, release }] of steps.entries()) {
+      progress(`${index + 1}/${steps.length} ${verb} ${id}`);
       await cluster.restart([id], release);
       await waitForReconnect(oldClient);
       await advance(index + 1);
+      if (index === IDS.length - 1) await large.writeToValueFiles(newClient);
+      await large.check(oldClient);
     }
     if (hasTransactions) {
       await load.finish();
