@@ -9,6 +9,7 @@ import { exists } from '../../adapters/disk/private-files.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
 import { storeWaitingForSpace, walWaitingForSpace } from '../../adapters/disk/space-waits.js';
+import { ReopeningStore } from '../../adapters/disk/reopening-store.js';
 import { openFailure, TruncatedLog } from '../../adapters/disk/store-failures.js';
 import {
   METADATA_ENTRIES_MAX,
@@ -24,7 +25,7 @@ import { openWalStore, type WalStoreOptions } from '../../node/log/wal-recovery.
 
 export interface NodeStoreOptions extends Pick<
   WalStoreOptions,
-  'clock' | 'random' | 'log' | 'frames' | 'segmentBytes' | 'took' | 'onFatal'
+  'clock' | 'random' | 'log' | 'frames' | 'segmentBytes' | 'took' | 'onFatal' | 'probePeriodMs'
 > {
   /** Path of the node's data folder, which holds the LevelDB store and the write-ahead log. */
   readonly folder: string;
@@ -40,6 +41,9 @@ export interface NodeStoreOptions extends Pick<
 }
 
 const ACCEPT_LOSS_FILE = 'accept-loss';
+
+/** How soon a node notices that a background compaction has failed. */
+const PROBE_PERIOD_MS = 2_000;
 
 const WAL_WARNINGS = {
   torn: 'The write-ahead log has an incomplete end. That is normal after a power cut; otherwise its last writes may be lost',
@@ -61,18 +65,20 @@ export async function openNodeStore({
   ...options
 }: NodeStoreOptions): Promise<WalStore> {
   const [storeFolder, logFolder, marker] = [join(folder, 'store'), join(folder, 'log'), join(folder, ACCEPT_LOSS_FILE)];
-  const store = await openProvisionalStore({
+  const levelOptions = {
     ...tuning,
     folder: storeFolder,
     compaction,
     valueFiles,
     recordHeaders,
     mayConvert,
-  });
+  };
+  const first = await openProvisionalStore(levelOptions);
+  const store = new ReopeningStore(first, { folder: storeFolder, reopen: () => reopen(levelOptions) });
   const confirmStore = async (end: WalEnd): Promise<void> => {
     if (end === 'truncated' && isOnlyCopy && !exists(marker)) throw new TruncatedLog(logFolder, marker);
     if (end !== 'intact') options.log.warn({ folder: logFolder }, WAL_WARNINGS[end]);
-    await store.confirm();
+    await first.confirm();
     // The marker must not accept a later loss too.
     if (isOnlyCopy) await rm(marker, { force: true });
   };
@@ -82,8 +88,9 @@ export async function openNodeStore({
     files = await openLogFiles(logFolder);
     const disk = space === undefined ? files : walWaitingForSpace(files, space);
     const backing = space === undefined ? store : storeWaitingForSpace(store, space, storeFolder);
+    const probePeriodMs = compaction && PROBE_PERIOD_MS;
     return await new Promise((resolve, reject) => {
-      openWalStore({ ...options, store: backing, disk, codec: recordCodec, confirm }, (opened) => {
+      openWalStore({ probePeriodMs, ...options, store: backing, disk, codec: recordCodec, confirm }, (opened) => {
         if (opened instanceof Error) reject(opened);
         else resolve(opened);
       });
@@ -92,6 +99,25 @@ export async function openNodeStore({
     await store.close();
     files?.close();
     throw openFailure(logFolder, error);
+  }
+}
+
+/** Opens the LevelDB store of a running node again. */
+async function reopen(options: LevelStoreOptions): Promise<Store> {
+  const store = await openProvisionalStore({ ...options, onVerified: undefined });
+  try {
+    await new Promise<void>((resolve, reject) => {
+      store.metadata('log', '', '', 1, (error, [checkpoint]) => {
+        // Opening an emptied folder creates a new store, which must not pass for this node's data.
+        if (error === null && checkpoint !== undefined) resolve();
+        else reject(error ?? new Error('corruption: its files were removed while the node ran'));
+      });
+    });
+    await store.confirm();
+    return store;
+  } catch (error) {
+    await store.close();
+    throw openFailure(options.folder, error);
   }
 }
 

@@ -7,6 +7,7 @@ import type { MetadataChange, Store } from '../../ports/store.js';
 import type { Journal, JournalExtent, JournalUpdate } from './journal.js';
 import type { KeyFilter } from './key-filter.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
+import type { StoreRetries } from './store-retries.js';
 import type { Checkpoint, WriteAheadLog } from './write-ahead-log.js';
 
 /** Delay from the first unflushed change to a checkpoint, unless the size of the WAL triggers one earlier. */
@@ -33,11 +34,14 @@ interface CheckpointsOptions {
   readonly filter: KeyFilter;
   readonly summary: Journal;
   readonly clock: Clock;
+  readonly retries: StoreRetries;
   /**
    * Called when a checkpoint ends. A successful checkpoint may free WAL segments; after a failed one, no segment is
    * freed again.
    */
   readonly onEnd: Done;
+  /** Called when the backing store fails permanently, in a checkpoint or any other flush. */
+  readonly onFailure: (error: Error) => void;
 }
 
 export class Checkpoints {
@@ -46,7 +50,7 @@ export class Checkpoints {
   readonly #jobs: Job[] = [];
   #isFlushing = false;
   #isRunning = false;
-  /** The first write error. All later flushes fail with it, because the backing store is missing changes. */
+  /** The first write error that was not retried. Later flushes fail with it, because the backing store lacks changes. */
   #failure: Error | null = null;
   #timer: Timer | undefined;
 
@@ -127,11 +131,14 @@ export class Checkpoints {
       job.done(this.#failure);
       return this.#flushNext();
     }
-    const { store, pending, filter, log } = this.#options;
-    store.write({ ...slice, metadata: [...slice.metadata, flushedEntry(log.durable)] }, (error) => {
+    const { store, pending, filter, log, retries, onFailure } = this.#options;
+    const batch = { ...slice, metadata: [...slice.metadata, flushedEntry(log.durable)] };
+    // No other slice is written between the attempts, and the WAL keeps the changes until the checkpoint is complete.
+    const write = (done: Done): void => store.write(batch, done);
+    retries.run(write, (error) => {
       filter.flushed(slice);
       if (error === null) pending.written(slice);
-      else this.#failure = error;
+      else onFailure((this.#failure = error));
       this.#jobs.push(job);
       this.#flushNext();
     });

@@ -14,13 +14,14 @@ import { checkpointFrom, checkpointEntry, FLUSHED, flushedFrom, type StoredCheck
 import { loadDerivedState } from './derived-state.js';
 import { WalStore, type WalStoreDeps } from './wal-store.js';
 import { PendingChanges } from './pending-changes.js';
+import { StoreRetries } from './store-retries.js';
 import { WriteAheadLog, type Checkpoint, type WalEnd } from './write-ahead-log.js';
 
 type Confirm = (end: WalEnd, done: (refusal: Error | null) => void) => void;
 
 const proceed: Confirm = (_end, done) => done(null);
 
-export interface WalStoreOptions extends Pick<WalStoreDeps, 'took'> {
+export interface WalStoreOptions extends Pick<WalStoreDeps, 'probePeriodMs' | 'took'> {
   /** The backing store. It must apply writes one at a time, in order. */
   readonly store: Store;
   readonly disk: WalDisk;
@@ -34,7 +35,7 @@ export interface WalStoreOptions extends Pick<WalStoreDeps, 'took'> {
   readonly segmentBytes?: number | undefined;
   /** Called once the backing store is known to agree with the WAL, before anything is written. It can refuse the start. */
   readonly confirm?: Confirm | undefined;
-  /** Stops the node for a violated invariant. Without it, the violation is only thrown. */
+  /** Stops the node for a violated invariant or a failed backing store. Without it, only the calls fail. */
   readonly onFatal?: OnFatal | undefined;
 }
 
@@ -81,7 +82,8 @@ function recover(
       confirm(isStoreAhead ? 'truncated' : hasSegments ? log.end : 'torn', (refusal) => {
         if (refusal !== null) return done(refusal);
         loadDerivedState(options, checkpoint, batches, isStoreAhead, (derived) => {
-          done(derived instanceof Error ? derived : new WalStore({ ...options, ...derived, log, pending }));
+          const retries = new StoreRetries(options.clock, options.log);
+          done(derived instanceof Error ? derived : new WalStore({ ...options, ...derived, log, pending, retries }));
         });
       });
     });

@@ -1,13 +1,16 @@
 /**
  * A store with a write-ahead log (WAL): a batch is durable after one synced append. Changes stay in memory until a
- * checkpoint flushes them to the backing store (LevelDB).
+ * checkpoint flushes them to the backing store (LevelDB). Operations that fail transiently are repeated, so callers see
+ * only a slow disk. Range reads and `forgetExpiries` fail instead, because their callers can do without them.
  */
 import { closedFailure } from '../../core/errors.js';
+import type { OnFatal } from '../../core/invariants.js';
 import { PayloadWriter } from '../../core/log/payload.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
-import type { Clock } from '../../ports/clock.js';
+import { TransientFailure } from '../../core/transient-failure.js';
+import type { Clock, Timer } from '../../ports/clock.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import type {
   Done,
@@ -26,6 +29,7 @@ import { Checkpoints } from './checkpoints.js';
 import type { DerivedState } from './derived-state.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
 import { overlay } from './range-overlay.js';
+import type { StoreRetries } from './store-retries.js';
 import type { WriteAheadLog } from './write-ahead-log.js';
 
 export interface WalStoreDeps extends DerivedState {
@@ -35,6 +39,10 @@ export interface WalStoreDeps extends DerivedState {
   readonly pending: PendingChanges;
   readonly codec: RecordCodec;
   readonly clock: Clock;
+  readonly retries: StoreRetries;
+  readonly onFatal?: OnFatal | undefined;
+  /** How often to test the backing store with a write, because LevelDB reports a failed compaction only to a write. */
+  readonly probePeriodMs?: number | undefined;
   /** Called with each batch once it is durable. */
   readonly took?: ((batch: StoreBatch) => void) | undefined;
 }
@@ -47,6 +55,9 @@ interface Write {
 }
 
 const NO_RECORDS: RecordPage = { entries: [], more: false };
+
+/** The expiry index never has this entry, so deleting it changes nothing. */
+const PROBE: readonly Expiry[] = [{ key: '', expiresAt: 0 }];
 
 export class WalStore implements LoggedStore {
   readonly summary: SummaryStore = {
@@ -63,6 +74,7 @@ export class WalStore implements LoggedStore {
   readonly #checkpoints: Checkpoints;
   readonly #waiting: Write[] = [];
   #isWriting = false;
+  #probeTimer: Timer | undefined;
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
   /** Set while the store is closing. Called after each write or checkpoint. */
@@ -70,7 +82,12 @@ export class WalStore implements LoggedStore {
 
   constructor(deps: WalStoreDeps) {
     this.#deps = deps;
-    this.#checkpoints = new Checkpoints({ ...deps, onEnd: (error) => this.#checkpointEnded(error) });
+    this.#checkpoints = new Checkpoints({
+      ...deps,
+      onEnd: (error) => this.#checkpointEnded(error),
+      onFailure: (error) => this.#fail(error),
+    });
+    this.#probeLater();
     deps.filter.start(() => this.#checkpoints.changed());
     this.#checkpoints.changed();
   }
@@ -92,6 +109,14 @@ export class WalStore implements LoggedStore {
     return this.#deps.log.durable;
   }
 
+  get stall(): string | undefined {
+    return this.#deps.retries.stall;
+  }
+
+  limitRetries(): void {
+    this.#deps.retries.limit();
+  }
+
   write(batch: StoreBatch, done: Written): void {
     if (this.#closing !== undefined) return this.#deps.clock.defer(() => done(closedFailure()));
     this.#waiting.push({ batch, done });
@@ -99,13 +124,14 @@ export class WalStore implements LoggedStore {
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
-    const { store, pending, filter } = this.#deps;
+    const { store, pending, filter, retries } = this.#deps;
     const changed = keys.map((key) => {
       const record = pending.record(key);
       return record === undefined && !filter.mayContain(key) ? null : record;
     });
     const others = keys.filter((_, index) => changed[index] === undefined);
-    store.read(others, (error, found) => {
+    const read = (got: typeof done): void => store.read(others, got);
+    retries.run(read, (error, found) => {
       if (error !== null) return done(error, []);
       let next = 0;
       done(
@@ -126,10 +152,10 @@ export class WalStore implements LoggedStore {
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {
     const { store, pending } = this.#deps;
-    this.#afterFlush(pending.unlisted(), done, NO_RECORDS, () => {
+    this.#afterFlush(pending.unlisted(), done, NO_RECORDS, (got) => {
       const newest = pending.pinnedLookup();
       store.scan(after, limit, (error, { entries, more }) => {
-        done(error, { entries: entries.map(({ key, record }) => ({ key, record: newest(key) ?? record })), more });
+        got(error, { entries: entries.map(({ key, record }) => ({ key, record: newest(key) ?? record })), more });
       });
     });
   }
@@ -142,20 +168,26 @@ export class WalStore implements LoggedStore {
     done: Done<readonly MetadataEntry[]>,
   ): void {
     const { store, pending } = this.#deps;
-    this.#afterFlush(pending.metadataOf(space), done, [], () => store.metadata(space, prefix, after, limit, done));
+    this.#afterFlush(pending.metadataOf(space), done, [], (got) => store.metadata(space, prefix, after, limit, got));
   }
 
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
     const { store, pending } = this.#deps;
-    this.#afterFlush(pending.expiringBy(until), done, [], () => store.expiring(after, until, limit, done));
+    this.#afterFlush(pending.expiringBy(until), done, [], (got) => store.expiring(after, until, limit, got));
   }
 
   forgetExpiries(expiries: readonly Expiry[], done: Written): void {
-    this.#deps.store.forgetExpiries(expiries, done);
+    // A repeated deletion could remove an entry that a later write has added again.
+    this.#deps.store.forgetExpiries(expiries, (error) => {
+      if (error !== null && !(error instanceof TransientFailure)) this.#fail(error);
+      done(error);
+    });
   }
 
   /** Finishes queued writes and takes a final checkpoint, so the next start has nothing to replay. */
   close(): Promise<void> {
+    this.limitRetries();
+    this.#probeTimer?.cancel();
     this.#closing ??= new Promise<void>((resolve) => {
       this.#onEnd = () => {
         if (this.#isWriting || this.#waiting.length > 0) return;
@@ -203,7 +235,7 @@ export class WalStore implements LoggedStore {
   }
 
   #append(batch: StoreBatch, done: Written): void {
-    const { log, codec, clock } = this.#deps;
+    const { log, codec, clock, retries } = this.#deps;
     try {
       if (this.#failure !== undefined) throw this.#failure;
       this.#payload.begin();
@@ -211,11 +243,30 @@ export class WalStore implements LoggedStore {
     } catch (error) {
       return clock.defer(() => done(error instanceof Error ? error : new Error(String(error))));
     }
-    log.append(this.#payload.end(), (error) => {
+    const entry = this.#payload.end();
+    const append = (ended: Written): void => log.append(entry, ended);
+    retries.run(append, (error) => {
+      if (error === null) return done(null);
       // Fail all later writes too, because they would follow a partially written entry.
-      if (error !== null) this.#failure = error;
-      done(error);
+      this.#failure = error;
+      // The failure to add a segment is synchronous.
+      clock.defer(() => done(error));
     });
+  }
+
+  /** Stops the node now, because the next write may be far away. */
+  #fail(error: Error): void {
+    this.#failure ??= error;
+    if (this.#closing === undefined) this.#deps.onFatal?.(error);
+  }
+
+  #probeLater(): void {
+    const { probePeriodMs, clock, retries } = this.#deps;
+    if (probePeriodMs === undefined || this.#closing !== undefined) return;
+    const probe = (done: Written): void => this.#deps.store.forgetExpiries(PROBE, done);
+    this.#probeTimer = clock.setTimer(probePeriodMs, () =>
+      retries.run(probe, (error) => (error === null ? this.#probeLater() : this.#fail(error))),
+    );
   }
 
   #checkpointEnded(error: Error | null): void {
@@ -225,9 +276,9 @@ export class WalStore implements LoggedStore {
   }
 
   /** Flushes the changes in `slices` to the backing store, then runs the query `ask`, which needs to see them. */
-  #afterFlush<T>(slices: Slices, done: Done<T>, nothing: T, ask: () => void): void {
+  #afterFlush<T>(slices: Slices, done: Done<T>, nothing: NoInfer<T>, ask: (done: Done<NoInfer<T>>) => void): void {
     this.#checkpoints.flush(slices, (error) => {
-      if (error === null) ask();
+      if (error === null) this.#deps.retries.run(ask, done);
       else done(error, nothing);
     });
   }

@@ -1,0 +1,124 @@
+/**
+ * Recovers a LevelDB store from a transient failure of a write. After an error in a background compaction, LevelDB
+ * rejects every write until it is opened again, and so does our store after any failed write. Reopening has the same
+ * checks and the same effect on the files as a restart of the node.
+ */
+import { open, type FileHandle } from 'node:fs/promises';
+import { closedFailure } from '../../core/errors.js';
+import { NO_ENTRIES, type Done, type Store } from '../../ports/store.js';
+import { DamagedStore } from './store-failures.js';
+import { isTransientRead, isTransientWrite, transientFailure } from './transient-errors.js';
+
+/** More than a store needs while it opens, besides the descriptors that closing it frees. */
+const SPARE_DESCRIPTORS = 16;
+
+type Written = (error: Error | null) => void;
+
+interface ReopeningOptions {
+  readonly folder: string;
+  /** Opens the closed store again. It must throw {@link DamagedStore} if another attempt cannot succeed. */
+  readonly reopen: () => Promise<Store>;
+}
+
+/** Reports transient failures as a `TransientFailure`. The caller decides whether to repeat the operation. */
+export class ReopeningStore implements Store {
+  readonly #options: ReopeningOptions;
+  /** Undefined from when the store is closed until it has opened again. */
+  #store: Store | undefined;
+  /** Whether the store rejects writes. It still serves reads. */
+  #hasFailed = false;
+  #reopening: Promise<Error | null> | undefined;
+  /** Resolves when all queued writes have ended. */
+  #written = Promise.resolve();
+  #closing: Promise<void> | undefined;
+
+  constructor(store: Store, options: ReopeningOptions) {
+    this.#store = store;
+    this.#options = options;
+  }
+
+  get mayBeDamaged(): Store['mayBeDamaged'] {
+    return this.#store?.mayBeDamaged;
+  }
+
+  readonly read: Store['read'] = (keys, done) => this.#read((store, got) => store.read(keys, got), done, []);
+
+  readonly range: Store['range'] = (range, limit, done) =>
+    this.#read((store, got) => store.range(range, limit, got), done, NO_ENTRIES);
+
+  readonly scan: Store['scan'] = (after, limit, done) =>
+    this.#read((store, got) => store.scan(after, limit, got), done, { entries: [], more: false });
+
+  readonly metadata: Store['metadata'] = (space, prefix, after, limit, done) =>
+    this.#read((store, got) => store.metadata(space, prefix, after, limit, got), done, []);
+
+  readonly expiring: Store['expiring'] = (after, until, limit, done) =>
+    this.#read((store, got) => store.expiring(after, until, limit, got), done, []);
+
+  readonly write: Store['write'] = (batch, done) => this.#write((store, ended) => store.write(batch, ended), done);
+
+  readonly forgetExpiries: Store['forgetExpiries'] = (expiries, done) =>
+    this.#write((store, ended) => store.forgetExpiries(expiries, ended), done);
+
+  close(): Promise<void> {
+    this.#closing ??= Promise.all([this.#written, this.#reopening]).then(() => this.#store?.close());
+    return this.#closing;
+  }
+
+  #read<T>(ask: (store: Store, done: Done<NoInfer<T>>) => void, done: Done<T>, nothing: NoInfer<T>): void {
+    if (this.#closing !== undefined) return void setImmediate(done, closedFailure(), nothing);
+    const store = this.#store;
+    if (store === undefined) {
+      void this.#reopen().then((error) => (error === null ? this.#read(ask, done, nothing) : done(error, nothing)));
+      return;
+    }
+    ask(store, (error, result) => {
+      if (error === null) done(null, result);
+      // Closing the store hides the cause of a failure.
+      else if (store !== this.#store) this.#read(ask, done, nothing);
+      else done(isTransientRead(error) ? transientFailure(this.#options.folder, 'read', error) : error, nothing);
+    });
+  }
+
+  #write(change: (store: Store, done: Written) => void, done: Written): void {
+    if (this.#closing !== undefined) return void setImmediate(done, closedFailure());
+    this.#written = this.#written.then(async () => {
+      const refusal = this.#hasFailed ? await this.#reopen() : null;
+      if (refusal !== null) return done(refusal);
+      const error = await new Promise<Error | null>((resolve) => change(this.#store!, resolve));
+      if (error === null || !isTransientWrite(error)) return done(error);
+      this.#hasFailed = true;
+      done(transientFailure(this.#options.folder, 'write', error));
+    });
+  }
+
+  #reopen(): Promise<Error | null> {
+    this.#reopening ??= this.#replaceStore()
+      .then(
+        () => null,
+        (error: unknown) =>
+          error instanceof DamagedStore ? error : transientFailure(this.#options.folder, 'be reopened', error),
+      )
+      .finally(() => (this.#reopening = undefined));
+    return this.#reopening;
+  }
+
+  async #replaceStore(): Promise<void> {
+    // Keep serving reads while the store could not be opened anyway.
+    await requireDescriptors();
+    const failed = this.#store;
+    this.#store = undefined;
+    await failed?.close();
+    this.#store = await this.#options.reopen();
+    this.#hasFailed = false;
+  }
+}
+
+async function requireDescriptors(): Promise<void> {
+  const handles: FileHandle[] = [];
+  try {
+    while (handles.length < SPARE_DESCRIPTORS) handles.push(await open('/dev/null'));
+  } finally {
+    await Promise.all(handles.map((handle) => handle.close()));
+  }
+}

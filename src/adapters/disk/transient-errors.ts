@@ -1,0 +1,45 @@
+/** Tells the errors after which a storage operation may be repeated from those after which the node must exit. */
+import { TransientFailure } from '../../core/transient-failure.js';
+import { CodecError } from '../wire/codec-error.js';
+import { innermostMessage } from './store-failures.js';
+
+/** EMFILE and ENFILE, as libuv, glibc and musl word them. LevelDB's errors have no error code. */
+const NO_DESCRIPTORS = /too many open files|file table overflow|no file descriptors available/i;
+/** With {@link NO_DESCRIPTORS}, the errors that LevelDB gets when it opens or maps a file, but not when it syncs one. */
+const NOT_OPENED = /: (cannot allocate memory|out of memory|permission denied)$/i;
+const MISSING = /no such file or directory/i;
+
+/** Whether a write failed because a file or folder could not be opened, and so not in a write or sync call. */
+export function isTransientWrite(error: unknown): boolean {
+  const [call, reason] = [systemCallOf(error), innermostMessage(error)];
+  if (call !== undefined) return call === 'open' && !MISSING.test(reason);
+  return isFromLevelDb(reason) && (NO_DESCRIPTORS.test(reason) || NOT_OPENED.test(reason));
+}
+
+/** Whether the system failed a read. Damage and a missing file are not transient. */
+export function isTransientRead(error: unknown): boolean {
+  const reason = innermostMessage(error);
+  const isSystemError = systemCallOf(error) !== undefined || isFromLevelDb(reason);
+  return isSystemError && !(error instanceof CodecError) && !MISSING.test(reason);
+}
+
+export function transientFailure(
+  folder: string,
+  action: 'read' | 'write' | 'be reopened',
+  cause: unknown,
+): TransientFailure {
+  const reason = innermostMessage(cause);
+  const remedy = NO_DESCRIPTORS.test(reason)
+    ? 'Close connections or raise the limit on open files (ulimit -n)'
+    : 'Check the disk, its permissions and the free memory';
+  const message = `The store in ${folder} cannot ${action}: ${reason}. No data was lost. ${remedy}; the node then resumes.`;
+  return new TransientFailure(message, cause);
+}
+
+function isFromLevelDb(reason: string): boolean {
+  return reason.startsWith('IO error: ');
+}
+
+function systemCallOf(error: unknown): string | undefined {
+  return error instanceof Error ? ((error as NodeJS.ErrnoException).syscall ?? systemCallOf(error.cause)) : undefined;
+}
