@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.js';
 import { withDamage } from './plan/draw-damage-plan.js';
+import { withFullDisks } from './plan/draw-full-disk-plan.js';
 import { drawScanPlan } from './plan/draw-scan-plan.js';
 import { reportFailure, replay } from './checkers/report.js';
 import { runPlan } from './run-plan.js';
@@ -22,6 +23,7 @@ Options:
   --zones           adopt or change zones in every run, with zone outages
   --transactions    run transactions and snapshots; can be combined with --members or --zones
   --damage          damage stored records; can be combined with every other option
+  --full-disks      fill disks; can be combined with every other option
   --replay          run one seed and print its transcript, shrinking the run first if it fails
   --whole           with --replay, do not shrink the run
 
@@ -45,6 +47,7 @@ const { values } = parseArgs({
     zones: { type: 'boolean', default: false },
     transactions: { type: 'boolean', default: false },
     damage: { type: 'boolean', default: false },
+    'full-disks': { type: 'boolean', default: false },
     replay: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     whole: { type: 'boolean', default: false },
@@ -56,8 +59,10 @@ if (values.zones && values.scans) throw new Error('--zones cannot be combined wi
 const drawUsual = values.zones ? drawZonePlan : values.members ? drawMemberPlan : drawPlan;
 const drawFaults: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
 const drawWork: typeof drawPlan = values.transactions ? (...args) => withTransactions(drawFaults(...args)) : drawFaults;
-const draw: typeof drawPlan = values.damage ? (...args) => withDamage(drawWork(...args)) : drawWork;
+const drawData: typeof drawPlan = values.damage ? (...args) => withDamage(drawWork(...args)) : drawWork;
+const draw: typeof drawPlan = values['full-disks'] ? (...args) => withFullDisks(drawData(...args)) : drawData;
 const flags = [
+  ...(values['full-disks'] ? ['--full-disks'] : []),
   ...(values.damage ? ['--damage'] : []),
   ...(values.transactions ? ['--transactions'] : []),
   ...(scheduler === undefined ? [] : ['--scheduler', scheduler]),

@@ -14,6 +14,7 @@ import type { PersistentMetadata } from '../../../src/node/replica/persistent-me
 import { Node } from '../../../src/node/node.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { LiveSource, PolicyStep } from '../../../src/ports/admin.js';
+import { UNLIMITED_SPACE } from '../../../src/ports/disk-space.js';
 import type { Log } from '../../../src/ports/log.js';
 import type { PeerTransport } from '../../../src/ports/peers.js';
 import type { LoggedStore } from '../../../src/ports/store.js';
@@ -78,6 +79,7 @@ export class SimNode {
   readonly name: string;
   readonly clock: MachineClock;
   readonly disk: SimDisk;
+  readonly space = { ...UNLIMITED_SPACE };
   readonly #options: SimNodeOptions;
   #process: Process | undefined;
   #lastMembershipView: MembershipView | undefined;
@@ -162,6 +164,7 @@ export class SimNode {
       random,
       store,
       transport: this.#withStartupChecks(transport, store, memory),
+      diskSpace: this.space,
       log: SILENT,
       cacheBytesMax,
       createdKeysMax: this.#options.createdKeysMax,

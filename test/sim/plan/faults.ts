@@ -35,11 +35,22 @@ export class Faults {
     this.#left = this.#left.filter((fault) => fault.after >= this.#operations);
     for (const fault of due) {
       if (fault.kind === 'lose disk') this.#loseDisk(fault);
+      else if (fault.kind === 'full disk') this.#fill(fault);
       else if (fault.kind === 'damage') this.#damage(fault);
       else if (fault.kind === 'scrub')
         this.#cluster.node(fault.node).scrub(({ phase }) => this.#trace(`scrub: ${phase}`));
       else begin(this.#cluster, fault, this.#trace, () => this.#isHealed);
     }
+  }
+
+  #fill({ node, level, forMs }: Extract<Fault, { kind: 'full disk' }>): void {
+    const { space } = this.#cluster.node(node);
+    this.#trace(`${node}'s disk is ${level}`);
+    space.level = level;
+    this.#cluster.scheduler.atTime(forMs, undefined, () => {
+      this.#trace(`${node}'s disk has space again`);
+      space.level = 'ok';
+    });
   }
 
   #damage(fault: Extract<Fault, { kind: 'damage' }>): void {
@@ -78,6 +89,7 @@ export function heal(cluster: SimCluster): void {
   });
   // Also resume nodes that were removed while paused, because they may have a membership request to answer.
   for (const node of cluster.machines) node.resume();
+  for (const node of cluster.machines) node.space.level = 'ok';
   for (const node of cluster.wanted) {
     node.start();
     node.disk.speed.writeMs = Math.min(node.disk.speed.writeMs, 2);
@@ -86,7 +98,7 @@ export function heal(cluster: SimCluster): void {
 
 function begin(
   cluster: SimCluster,
-  fault: Exclude<Fault, { kind: 'lose disk' | 'damage' | 'scrub' }>,
+  fault: Exclude<Fault, { kind: 'lose disk' | 'damage' | 'scrub' | 'full disk' }>,
   trace: Trace,
   isHealed: () => boolean,
 ): void {

@@ -41,6 +41,13 @@ export type Fault =
       readonly after: number;
     }
   | { readonly kind: 'scrub'; readonly node: string; readonly after: number }
+  | {
+      readonly kind: 'full disk';
+      readonly node: string;
+      readonly level: 'full' | 'critical';
+      readonly after: number;
+      readonly forMs: number;
+    }
   | { readonly kind: 'lose link'; readonly from: string; readonly to: string; readonly after: number }
   | { readonly kind: 'jump'; readonly node: string; readonly byMs: number; readonly after: number }
   | { readonly kind: 'drift'; readonly node: string; readonly ppm: number; readonly after: number }

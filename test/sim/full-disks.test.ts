@@ -1,0 +1,26 @@
+import test from 'ava';
+import { withFullDisks } from './plan/draw-full-disk-plan.js';
+import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
+import { runPlan } from './run-plan.js';
+import { withTransactions } from './transactions/draw-transaction-plan.js';
+
+const SEEDS = 5;
+const KINDS = {
+  '': drawPlan,
+  '--members ': drawMemberPlan,
+  '--transactions ': (seed: number) => withTransactions(drawPlan(seed)),
+};
+
+for (const [flag, draw] of Object.entries(KINDS))
+  test(`no invariant is broken in ${SEEDS} runs with ${flag}--full-disks`, (t) => {
+    t.timeout(600_000);
+    for (let seed = 1; seed <= SEEDS; seed += 1) {
+      const { violation } = runPlan(withFullDisks(draw(seed)));
+      t.is(violation, undefined, `npm run sim -- ${flag}--full-disks --seed ${seed} --replay`);
+    }
+  });
+
+test('the simulated full disks make nodes refuse writes', (t) => {
+  const histories = [1, 2, 3].map((seed) => JSON.stringify(runPlan(withFullDisks(drawPlan(seed))).history));
+  t.true(histories.some((history) => history.includes('OVERLOADED')));
+});
