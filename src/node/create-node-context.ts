@@ -34,13 +34,12 @@ export function createNodeContext(
   const links = new PeerLinks({ ...options, self: self.node, heard, addresses, isFull: () => space.isFull });
   const disk = options.diskSpace ?? UNLIMITED_SPACE;
   const space: SpacePolicy = new SpacePolicy({ self: self.node, disk, ring, clock, links });
-  const replicaOptions = { ...options, floor, space, piggyback: () => peerPositionsEntry(heard) };
   const context: CoordinatorContext = {
     self,
     clock,
     random,
     log: options.log,
-    replica: new Replica(replicaOptions),
+    replica: new Replica({ ...options, floor, space, piggyback: () => peerPositionsEntry(heard) }),
     ring,
     links,
     space,

@@ -9,6 +9,8 @@ export interface Segment {
    * always extended beyond the write, so that recovery can detect truncation.
    */
   write(at: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
+  /** Erases a segment that is no longer needed if it takes more than `bytesMax`, to return its disk space. */
+  eraseIfAbove?(bytesMax: number): void;
 }
 
 /** The storage of a node's write-ahead log. */

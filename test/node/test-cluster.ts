@@ -1,3 +1,5 @@
+import type { DiskLevel } from '../../src/core/disk-space.js';
+import { UNLIMITED_SPACE } from '../../src/ports/disk-space.js';
 import type { ErrorDetails } from '../../src/core/errors.js';
 import type { Level } from '../../src/core/level.js';
 import type { Form, Operation } from '../../src/core/register/operation.js';
@@ -24,6 +26,7 @@ export interface Member {
   readonly clock: VirtualClock;
   readonly transport: FakeTransport;
   readonly fatal: Error[];
+  readonly disk: { level: DiskLevel };
 }
 
 export interface ClusterOptions {
@@ -191,12 +194,14 @@ export class TestCluster {
     const clock = this.timeline.clock();
     const transport = this.network.transport(self);
     const fatal: Error[] = [];
+    const disk = { ...UNLIMITED_SPACE };
     let drawn = 0;
     const node = new Node({
       self,
       cluster: { ...cluster, addresses: addressesOf(cluster.nodes) },
       clock,
       store,
+      diskSpace: disk,
       transport,
       log: silentLog,
       random: { unit, hex64: () => `${id}${(drawn += 1)}`.replace('n', '').padStart(16, '0') },
@@ -217,6 +222,6 @@ export class TestCluster {
       cacheBytesMax,
       ...(tombstoneGraceMs !== undefined && { tombstoneGraceMs }),
     });
-    return { node, store, clock, transport, fatal };
+    return { node, store, clock, transport, fatal, disk };
   }
 }

@@ -153,8 +153,10 @@ export class FreeSpace implements DiskSpace {
   async #growFile(): Promise<void> {
     if (this.#measured === undefined || isFull(this.level) || this.#waiting > 0 || this.#stop.signal.aborted) return;
     const { min, max, perPeriod } = RESERVE_FILE_BYTES;
-    const wanted = Math.min(min + this.#sizes!.storedBytes(), max, reserveBytesOf(this.#measured.capacityBytes) / 2);
-    const bytes = Math.floor(Math.min(wanted - this.#fileBytes, perPeriod));
+    const reserve = reserveBytesOf(this.#measured.capacityBytes);
+    const wanted = Math.min(min + this.#sizes!.storedBytes(), max, reserve / 2);
+    // The file must not make the disk full for another node on it.
+    const bytes = Math.floor(Math.min(wanted - this.#fileBytes, perPeriod, this.#measured.freeBytes - reserve));
     if (bytes >= Math.min(MEBIBYTE, wanted / 2)) await this.#file.grow(bytes);
   }
 

@@ -14,23 +14,27 @@ import type { ValueCollector } from './value-collector.js';
 const MEBIBYTE = 1024 * 1024;
 
 /** LevelDB cannot interrupt a compaction, so the size of a range also bounds the delay of a shutdown. */
-const RANGE_BYTES = 32 * MEBIBYTE;
-/** A range is compacted if at least this much of it, and at least half of it, is garbage. */
-const GARBAGE_BYTES_MIN = 4 * MEBIBYTE;
+const RANGE_TABLES = 2;
+/** The least garbage for which a range is compacted, as a share of a table. */
+const GARBAGE_TABLES_MIN = 1 / 4;
+/** The share of a range or a value file that must be garbage. On a full disk, space matters more than the rewriting. */
+const GARBAGE_SHARE_MIN = { normal: 1 / 2, full: 1 / 10 };
 /** Live data that one pass reads to find garbage. A large store exceeds this by the minimum per range. */
 const PASS_SAMPLE_BYTES = 32 * MEBIBYTE;
 const RANGE_SAMPLE_BYTES_MIN = 256 * 1024;
 /** A compaction also rewrites LevelDB's memtable and level 0, which needs the space of this many write buffers. */
 const SPARE_WRITE_BUFFERS = 4;
+/** Covers the pointers of one step of a value file's collection. */
+const STEP_SPARE_BYTES = 512 * 1024;
 const PERIOD_MS = 2_000;
 /** The pause after each range, as a multiple of the time that the range took. */
 const PAUSE_FACTOR = 3;
 /** The time between passes, as a multiple of the time that the last pass spent on ranges where it freed nothing. */
-const REST_FACTOR = { afterDeletions: 30, afterWrites: 200 };
+const REST_FACTOR = { afterDeletions: 30, afterWrites: 200, full: 4 };
 /** Limits the time between passes, because a stall of the process during a pass also counts as time spent. */
 const REST_PERIODS_PER_RANGE_MAX = 15;
 const HEAVY_DELETIONS = 100;
-const RETRY_MS = 60_000;
+const RETRY_MS = { normal: 60_000, full: 10_000 };
 
 export interface CompactionListener {
   compacted(reclaimedBytes: number): void;
@@ -41,18 +45,23 @@ export interface CompactionOptions {
   readonly listener: CompactionListener;
   /** How often to check whether a pass is due. */
   readonly periodMs?: number;
-  /** Returns the free space of the store's file system. */
-  readonly freeBytes?: () => Promise<number>;
+  /** Returns the free space of the store's file system, after trying to make `wantedBytes` free. */
+  readonly freeBytes?: (wantedBytes: number) => Promise<number>;
+  /** Returns whether the node refuses writes for lack of space. */
+  readonly isFull?: () => boolean;
 }
 
 interface CompactorDeps extends CompactionOptions {
   readonly database: LevelDatabase;
   readonly folder: string;
   readonly writeBufferBytes: number;
+  readonly tableBytes: number;
   /** Writes through the store's queue. */
   readonly write: (make: MakeChanges) => Promise<void>;
   readonly collector: ValueCollector;
 }
+
+type Mode = 'normal' | 'full';
 
 export class LevelCompactor {
   readonly #deps: CompactorDeps;
@@ -63,6 +72,8 @@ export class LevelCompactor {
   /** Starts as true, because an earlier process may have left garbage. */
   #hasChanged = true;
   #deletions = 0;
+  /** The mode of the last pass. */
+  #passMode: Mode = 'normal';
   /** The number of ranges in the last pass. */
   #ranges = 0;
 
@@ -88,8 +99,8 @@ export class LevelCompactor {
     const { listener, collector, periodMs = PERIOD_MS } = this.#deps;
     let [endedMs, overheadMs] = [0, 0];
     while (await this.#pause(periodMs)) {
-      const rest = this.#deletions >= HEAVY_DELETIONS ? REST_FACTOR.afterDeletions : REST_FACTOR.afterWrites;
-      const restMs = Math.min(rest * overheadMs, REST_PERIODS_PER_RANGE_MAX * periodMs * this.#ranges);
+      this.#hasChanged ||= this.#mode === 'full' && this.#passMode !== 'full';
+      const restMs = Math.min(this.#restFactor * overheadMs, REST_PERIODS_PER_RANGE_MAX * periodMs * this.#ranges);
       for (const [id, atMs] of this.#retryAtMs) {
         if (performance.now() < atMs) continue;
         this.#retryAtMs.delete(id);
@@ -100,21 +111,35 @@ export class LevelCompactor {
         if (!this.#hasChanged || performance.now() < endedMs + restMs) continue;
         this.#hasChanged = false;
         this.#deletions = 0;
+        this.#passMode = this.#mode;
         overheadMs = await this.#pass();
       } catch (error) {
         if (this.#stop.signal.aborted) return;
         listener.failed(error);
         this.#hasChanged = true;
-        await this.#pause(RETRY_MS);
+        await this.#pause(RETRY_MS[this.#mode]);
       }
       endedMs = performance.now();
     }
   }
 
+  get #mode(): Mode {
+    return this.#deps.isFull?.() === true ? 'full' : 'normal';
+  }
+
+  get #restFactor(): number {
+    if (this.#mode === 'full' && (this.#deletions > 0 || this.#passMode !== 'full')) return REST_FACTOR.full;
+    return this.#deletions >= HEAVY_DELETIONS ? REST_FACTOR.afterDeletions : REST_FACTOR.afterWrites;
+  }
+
+  get #garbageBytesMin(): number {
+    return GARBAGE_TABLES_MIN * this.#deps.tableBytes;
+  }
+
   /** Compacts every range that is mostly garbage. Returns the time spent on ranges where nothing was freed. */
   async #pass(): Promise<number> {
     const { database, collector } = this.#deps;
-    const ranges = splitIntoRanges(database, RANGE_BYTES);
+    const ranges = splitIntoRanges(database, RANGE_TABLES * this.#deps.tableBytes);
     this.#ranges = ranges.length;
     const sampleBytes = Math.max(RANGE_SAMPLE_BYTES_MIN, PASS_SAMPLE_BYTES / ranges.length);
     let overheadMs = await this.#collectValues(PAUSE_FACTOR);
@@ -123,7 +148,7 @@ export class LevelCompactor {
       const startedMs = performance.now();
       const reclaimed = await this.#reclaim(range, sampleBytes);
       const tookMs = performance.now() - startedMs;
-      if (reclaimed < GARBAGE_BYTES_MIN / 2) overheadMs += tookMs;
+      if (reclaimed < this.#garbageBytesMin / 2) overheadMs += tookMs;
       if (!(await this.#pause(PAUSE_FACTOR * tookMs))) break;
     }
     return overheadMs;
@@ -136,10 +161,10 @@ export class LevelCompactor {
   async #collectValues(pauseFactor: number): Promise<number> {
     const { collector } = this.#deps;
     let overheadMs = -performance.now();
-    for await (const { id, liveBytes } of collector.search(this.#stop.signal)) {
+    for await (const { id, liveBytes } of collector.search(this.#stop.signal, () => GARBAGE_SHARE_MIN[this.#mode])) {
       const startedMs = performance.now();
       if (!this.#retryAtMs.has(id)) await this.#collectFile(id, liveBytes);
-      if (!collector.isDue) await this.#pause(pauseFactor * (performance.now() - startedMs));
+      if (!collector.isDue && this.#mode === 'normal') await this.#pause(pauseFactor * (performance.now() - startedMs));
       overheadMs -= performance.now() - startedMs;
     }
     return overheadMs + performance.now();
@@ -149,11 +174,12 @@ export class LevelCompactor {
   async #collectFile(id: number, liveBytes: number): Promise<void> {
     const { collector, listener } = this.#deps;
     try {
-      await this.#requireSpace(2 * liveBytes + GARBAGE_BYTES_MIN);
-      listener.compacted(await collector.collect(id));
+      // The live size is an estimate, so each step is checked too.
+      if (liveBytes > 0) await this.#requireSpace(liveBytes + this.#garbageBytesMin);
+      listener.compacted(await collector.collect(id, (bytes) => this.#requireSpace(bytes + STEP_SPARE_BYTES)));
     } catch (error) {
       this.#stop.signal.throwIfAborted();
-      this.#retryAtMs.set(id, performance.now() + RETRY_MS);
+      this.#retryAtMs.set(id, performance.now() + RETRY_MS[this.#mode]);
       listener.failed(error);
     }
   }
@@ -161,9 +187,9 @@ export class LevelCompactor {
   /** Compacts the range if that is worthwhile, and returns the number of bytes freed. */
   async #reclaim(range: ByteRange, sampleBytes: number): Promise<number> {
     const { database, listener } = this.#deps;
-    if ((await diskBytesOf(database, range)) < GARBAGE_BYTES_MIN) return 0;
+    if ((await diskBytesOf(database, range)) < this.#garbageBytesMin) return 0;
     const { diskBytes, liveBytes } = await estimateGarbage(database, range, sampleBytes);
-    if (diskBytes - liveBytes < Math.max(GARBAGE_BYTES_MIN, liveBytes)) return 0;
+    if (diskBytes - liveBytes < Math.max(this.#garbageBytesMin, GARBAGE_SHARE_MIN[this.#mode] * diskBytes)) return 0;
     await this.#requireSpace(liveBytes + SPARE_WRITE_BUFFERS * this.#deps.writeBufferBytes);
     // LevelDB rewrites a table of the deepest level only if newer data overlaps it. Deleting an unused key in each
     // table creates that overlap.
@@ -180,11 +206,11 @@ export class LevelCompactor {
   /** LevelDB rejects all writes after a failed compaction, so none is started that could fill the disk. */
   async #requireSpace(bytes: number): Promise<void> {
     const { folder, freeBytes = () => statfs(folder).then(({ bavail, bsize }) => bavail * bsize) } = this.#deps;
-    const free = await freeBytes();
+    const free = await freeBytes(bytes);
     if (free >= bytes) return;
     throw new Error(
       `Compacting the store in ${folder} needs ${Math.ceil(bytes / MEBIBYTE)} MiB of free disk space, but only ` +
-        `${Math.floor(free / MEBIBYTE)} MiB are free. No data was changed. Free some space; the node tries again in a minute.`,
+        `${Math.floor(free / MEBIBYTE)} MiB are free. No data was changed. Free some space; the node tries again within a minute.`,
     );
   }
 

@@ -46,6 +46,7 @@ const FORMAT_BEFORE = '2';
 const MEBIBYTE = 1024 * 1024;
 export const BLOCK_CACHE_BYTES = 64 * MEBIBYTE;
 export const WRITE_BUFFER_BYTES = 16 * MEBIBYTE;
+export const TABLE_BYTES = 16 * MEBIBYTE;
 
 export interface LevelTuning {
   /** Reports how many tables, and then how many value files, have been verified while the database opens. */
@@ -54,6 +55,10 @@ export interface LevelTuning {
   readonly cacheBytes?: number | undefined;
   /** Memtable size; default 16 MiB. */
   readonly writeBufferBytes?: number | undefined;
+  /** The size of a table file; default 16 MiB. */
+  readonly tableBytes?: number | undefined;
+  /** The size from which a value file takes no further appends; default 32 MiB. */
+  readonly valueFileBytes?: number | undefined;
   /** Whether blocks are compressed with Snappy; default true. */
   readonly compression?: boolean | undefined;
 }
@@ -142,7 +147,7 @@ function provisional(folder: string, tuning: LevelTuning, isNew: boolean): Opene
     compression: tuning.compression ?? true,
     cacheSize: tuning.cacheBytes ?? BLOCK_CACHE_BYTES,
     writeBufferSize: tuning.writeBufferBytes ?? WRITE_BUFFER_BYTES,
-    maxFileSize: 16 * MEBIBYTE,
+    maxFileSize: tuning.tableBytes ?? TABLE_BYTES,
     maxOpenFiles: 1000,
   }) as LevelDatabase;
   let isConfirmed = false;

@@ -26,6 +26,7 @@ import {
   openLevelDatabase,
   RECORD_PREFIX,
   RECORDS_END,
+  TABLE_BYTES,
   WRITE_BUFFER_BYTES,
   type LevelDatabase,
   type LevelTuning,
@@ -129,7 +130,7 @@ class LevelStore implements ProvisionalStore {
     this.#folder = folder;
     this.#reader = new LevelReader(database);
     this.#writer = new LevelWriter(database);
-    this.#values = new ValueFiles(folder);
+    this.#values = new ValueFiles(folder, options.valueFileBytes);
     this.#valueReader = new ValueReader(this.#values);
     this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
     this.#mayStartHeaders = typeof recordHeaders === 'function' ? recordHeaders : () => false;
@@ -164,8 +165,8 @@ class LevelStore implements ProvisionalStore {
     if (!isVetoed && [valueFiles, this.#options.recordHeaders].includes('remove')) await this.#headers.removeHeaders();
     if (!isVetoed && valueFiles === 'remove') await collector.removeFiles(onVerified);
     if (compaction !== undefined) this.#headers.start(this.#mayStartHeaders, compaction);
-    this.#compactor =
-      compaction && new LevelCompactor({ ...compaction, database, folder, writeBufferBytes, write, collector });
+    const sizes = { writeBufferBytes, tableBytes: this.#options.tableBytes ?? TABLE_BYTES };
+    this.#compactor = compaction && new LevelCompactor({ ...compaction, ...sizes, database, folder, write, collector });
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {

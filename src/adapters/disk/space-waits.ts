@@ -2,7 +2,7 @@
 import type { Store, StoreBatch } from '../../ports/store.js';
 import type { Segment, WalDisk } from '../../ports/wal-disk.js';
 import type { FreeSpace } from './free-space.js';
-import { innermostMessage, writeFailure } from './store-failures.js';
+import { isDiskFull, writeFailure } from './store-failures.js';
 
 /** A segment file grows in steps of this size. */
 const SEGMENT_STEP_BYTES = 1024 * 1024;
@@ -13,6 +13,7 @@ const RECORD_OVERHEAD_BYTES = 256;
 export function walWaitingForSpace(disk: WalDisk, space: FreeSpace): WalDisk {
   const waiting = (segment: Segment): Segment => ({
     read: () => segment.read(),
+    eraseIfAbove: (bytesMax) => segment.eraseIfAbove?.(bytesMax),
     write: (at, bytes, done) => {
       const attempt = (failures: number): void =>
         segment.write(at, bytes, (error) => {
@@ -44,6 +45,9 @@ async function roomAfterFailure(space: FreeSpace, bytes: number, failures: numbe
 export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: string): Store {
   const noSpace = (): Error => writeFailure(folder, new Error('no space left on device'));
   return {
+    get mayBeDamaged() {
+      return store.mayBeDamaged;
+    },
     read: (...asked) => store.read(...asked),
     range: (...asked) => store.range(...asked),
     scan: (...asked) => store.scan(...asked),
@@ -58,10 +62,6 @@ export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: str
       else store.forgetExpiries(expiries, done);
     },
   };
-}
-
-function isDiskFull(error: unknown): boolean {
-  return /no space left on device|disk quota exceeded/i.test(innermostMessage(error));
 }
 
 function bytesOf({ records, metadata }: StoreBatch): number {

@@ -107,7 +107,7 @@ function isReadOnly(codes: readonly string[], reason: string): boolean {
 }
 
 /** LevelDB has no error code for a full disk, so this also matches the system's message. */
-function isDiskFull(error: unknown): boolean {
+export function isDiskFull(error: unknown): boolean {
   return (
     codesOf(error).includes('ENOSPC') || /no space left on device|disk quota exceeded/i.test(innermostMessage(error))
   );

@@ -9,11 +9,11 @@ import { intactRecord, rewritePointers, STEP_BYTES, STEP_ENTRIES, type PointerSc
 import { readAhead } from './read-ahead.js';
 import { isUnreadableSector, unconvertibleRecord } from './store-failures.js';
 import { ENTRY_HEAD_BYTES, entryAt, keyEndOf, keyOfEntry, recordOfEntry } from './value-entry.js';
-import { listingKey, VALUE_FILE_BYTES, verifiedContent, type ValueFile, type ValueFiles } from './value-files.js';
+import { listingKey, verifiedContent, type ValueFile, type ValueFiles } from './value-files.js';
 import { movedPointer, pointerIn, type ValuePointer } from './value-pointer.js';
 
-/** The file that takes appends is collected only from this size on. */
-const ACTIVE_BYTES_MIN = 4 * 1024 * 1024;
+/** The file that takes appends is collected only from this share of a full file on. */
+const ACTIVE_SHARE_MIN = 1 / 8;
 /** A search for garbage is due when appends since the last one reach this share of all files, or one full file. */
 const GROWTH_SHARE = 1 / 8;
 /** One sample in this many is read first. If those are all live, the file is kept. */
@@ -33,6 +33,9 @@ interface Located {
 /** Returns what LevelDB should hold in place of a pointer to this entry. */
 type Move = (key: string, entry: Buffer, pointer: ValuePointer) => Uint8Array;
 
+/** Rejects if a write of this size would not fit on the disk. */
+type RequireSpace = (bytes: number) => Promise<void>;
+
 export class ValueCollector {
   #searchedAtBytes = 0;
   /** For each file that could not be emptied, a live entry that is damaged. */
@@ -42,13 +45,16 @@ export class ValueCollector {
 
   /** Whether enough was appended that overwrites may have left much garbage. */
   get isDue(): boolean {
-    const { appendedBytes, files } = this.deps.values;
+    const { appendedBytes, files, fileBytes } = this.deps.values;
     const total = [...files.values()].reduce((sum, { bytes }) => sum + bytes, 0);
-    return appendedBytes - this.#searchedAtBytes >= Math.max(VALUE_FILE_BYTES, GROWTH_SHARE * total);
+    return appendedBytes - this.#searchedAtBytes >= Math.max(fileBytes, GROWTH_SHARE * total);
   }
 
-  /** Yields each file of which about half or more is garbage. */
-  async *search(signal: AbortSignal): AsyncGenerator<{ readonly id: number; readonly liveBytes: number }> {
+  /** Yields each file of which about `garbageShareMin` or more is garbage. */
+  async *search(
+    signal: AbortSignal,
+    garbageShareMin = () => 1 / 2,
+  ): AsyncGenerator<{ readonly id: number; readonly liveBytes: number }> {
     const { values } = this.deps;
     // Take the list in the write queue, where every appended entry has its pointer.
     let files: readonly ValueFile[] = [];
@@ -56,22 +62,21 @@ export class ValueCollector {
     this.#searchedAtBytes = values.appendedBytes;
     for (const { id, bytes, samples } of files) {
       signal.throwIfAborted();
-      if (values.isActive(id) && bytes < ACTIVE_BYTES_MIN) continue;
+      if (values.isActive(id) && bytes < ACTIVE_SHARE_MIN * values.fileBytes) continue;
       const damaged = this.#keptFor.get(id);
       if (damaged !== undefined && (await this.#live(id, [damaged])).size > 0) continue;
       const first = samples.filter((_, index) => index % FIRST_SAMPLES_STRIDE === 0);
-      if (bytes >= VALUE_FILE_BYTES && (await this.#liveShare(id, first)) === 1) continue;
+      if (bytes >= values.fileBytes && (await this.#liveShare(id, first)) === 1) continue;
       const share = await this.#liveShare(id, samples);
-      if (share <= 1 / 2) yield { id, liveBytes: share * bytes };
+      if (1 - share >= garbageShareMin()) yield { id, liveBytes: share * bytes };
     }
   }
 
   /** Moves a file's live entries to the newest file, and returns the number of bytes freed. */
-  collect(id: number): Promise<number> {
+  collect(id: number, requireSpace?: RequireSpace): Promise<number> {
     const { values } = this.deps;
-    return this.#empty(id, (key, entry, pointer) =>
-      movedPointer(key, pointer, values.copy(entry, pointer.recordBytes)),
-    );
+    const move: Move = (key, entry, pointer) => movedPointer(key, pointer, values.copy(entry, pointer.recordBytes));
+    return this.#empty(id, move, requireSpace);
   }
 
   /** Moves every record back into LevelDB, so that releases before 0.3.0 can open the store. It must have format 4. */
@@ -85,7 +90,7 @@ export class ValueCollector {
     await this.deps.write(() => [formatEntry('plain')]);
   }
 
-  async #empty(id: number, move: Move): Promise<number> {
+  async #empty(id: number, move: Move, requireSpace?: RequireSpace): Promise<number> {
     const { values, write, readsEnded } = this.deps;
     await this.#inQueue(() => values.seal(id));
     const file = values.files.get(id)!;
@@ -96,7 +101,8 @@ export class ValueCollector {
     };
     this.#keptFor.delete(id);
     const content = verifiedContent(file, await contentOf(values.pathOf(id)));
-    await (content === undefined ? this.#moveByPointers(id, counted) : this.#moveByEntries(id, content, counted));
+    if (content === undefined) await this.#moveByPointers(file, counted, requireSpace);
+    else await this.#moveByEntries(id, content, counted, requireSpace);
     if (this.#keptFor.has(id)) return 0;
     await write(() => [{ key: listingKey(id), value: null }]);
     await readsEnded();
@@ -104,20 +110,26 @@ export class ValueCollector {
     return freed;
   }
 
-  async #moveByEntries(id: number, content: Buffer, move: Move): Promise<void> {
+  async #moveByEntries(id: number, content: Buffer, move: Move, requireSpace?: RequireSpace): Promise<void> {
     const moved = function* (live: ReadonlyMap<Located, ValuePointer>): Generator<LevelChange> {
       for (const [{ key, offset }, pointer] of live)
         yield { key: RECORD_PREFIX + key, value: move(key, entryAt(content, offset), pointer) };
     };
     // A dead entry stays dead. A live one is checked again in the queue, because a write may replace it meanwhile.
-    for await (const live of this.#liveSteps(id, content))
+    for await (const live of this.#liveSteps(id, content)) {
+      await requireSpace?.(live.reduce((sum, { offset }) => sum + entryAt(content, offset).length, 0));
       await this.deps.write(async () => moved(await this.#live(id, live)));
+    }
   }
 
   /** Damage can hide any entry from a reader of the file, so only the pointers tell which ones are live. */
-  #moveByPointers(id: number, move: Move): Promise<void> {
+  #moveByPointers({ id, bytes }: ValueFile, move: Move, requireSpace?: RequireSpace): Promise<void> {
+    const write: ValueCollectorDeps['write'] = async (make) => {
+      await requireSpace?.(Math.min(bytes, STEP_BYTES));
+      await this.deps.write(make);
+    };
     return rewritePointers(
-      this.deps,
+      { ...this.deps, write },
       ({ file }) => file === id,
       (found) => {
         const { key, entry, pointer } = found;

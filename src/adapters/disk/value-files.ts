@@ -13,9 +13,9 @@ import { PRIVATE_FILE, syncFolder } from './private-files.js';
 import { readAhead } from './read-ahead.js';
 import { EntryBuffer, type EntryLocation } from './value-entry.js';
 
-/** A file of this size takes no further appends. Verification and collection hold a whole file in memory. */
+/** Verification and collection hold a whole file in memory. */
 export const VALUE_FILE_BYTES = 32 * 1024 * 1024;
-const BYTES_PER_SAMPLE = VALUE_FILE_BYTES / 64;
+const SAMPLES_PER_FILE = 64;
 /** Spreads the samples unevenly, so that they do not coincide with a periodic pattern of deletions. */
 const GOLDEN_RATIO = 1.618_033_988_75;
 
@@ -42,7 +42,11 @@ export class ValueFiles {
   /** Whether the store has format 5, in which new pointers have a header. */
   hasHeaders = false;
 
-  constructor(private readonly folder: string) {}
+  /** @param fileBytes - the size from which a file takes no further appends */
+  constructor(
+    private readonly folder: string,
+    readonly fileBytes = VALUE_FILE_BYTES,
+  ) {}
 
   get files(): ReadonlyMap<number, ValueFile> {
     return this.#files;
@@ -103,7 +107,7 @@ export class ValueFiles {
 
   /** Starts a write, and discards the entries of one that failed. */
   begin(): void {
-    if (this.#active.bytes >= VALUE_FILE_BYTES) this.seal(this.#active.id);
+    if (this.#active.bytes >= this.fileBytes) this.seal(this.#active.id);
     this.#entries.length = 0;
     this.#staged = this.#active;
   }
@@ -171,7 +175,7 @@ export class ValueFiles {
   #locationFrom(at: number, recordBytes: number): EntryLocation {
     const { id, bytes } = this.#active;
     const [offset, length] = [bytes + at, this.#entries.length - at];
-    while (samplePosition(this.#staged.samples.length) < offset + length)
+    while (samplePosition(this.#staged.samples.length, this.fileBytes) < offset + length)
       this.#staged = { ...this.#staged, samples: [...this.#staged.samples, offset] };
     return { file: id, offset, length, recordBytes };
   }
@@ -195,6 +199,6 @@ function emptyFile(id: number): ValueFile {
   return { id, bytes: 0, checksum: 0, samples: [] };
 }
 
-function samplePosition(index: number): number {
-  return (index + ((index * GOLDEN_RATIO) % 1)) * BYTES_PER_SAMPLE;
+function samplePosition(index: number, fileBytes: number): number {
+  return (index + ((index * GOLDEN_RATIO) % 1)) * (fileBytes / SAMPLES_PER_FILE);
 }

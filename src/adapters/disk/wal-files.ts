@@ -2,11 +2,22 @@
  * Stores write-ahead log segments as files. Files are preallocated with zeros in steps, so a synced write needs one
  * disk operation and no file system journal entry.
  */
-import { constants, closeSync, fdatasync, fstatSync, fsyncSync, openSync, readFileSync, write } from 'node:fs';
+import {
+  constants,
+  closeSync,
+  fdatasync,
+  fstatSync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  write,
+} from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { crc32 } from 'node:zlib';
+import { closedFailure } from '../../core/errors.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 import { PRIVATE_FILE, PRIVATE_FOLDER, syncFolder } from './private-files.js';
 import { writeFailure } from './store-failures.js';
@@ -46,6 +57,7 @@ class SegmentFile implements Segment {
   /** The allocated file size in bytes. */
   #length: number;
   #growth: Promise<void> | undefined;
+  #isClosed = false;
 
   constructor(folder: string, name: string) {
     this.#folder = folder;
@@ -79,7 +91,21 @@ class SegmentFile implements Segment {
     if (end + STEP_BYTES / 2 > this.#length) this.#grow().catch(() => undefined);
   }
 
+  eraseIfAbove(bytesMax: number): void {
+    if (this.#length <= bytesMax || this.#growth !== undefined) return;
+    try {
+      ftruncateSync(this.#file, 0);
+    } catch {
+      // The segment stays usable, and the next checkpoint tries again.
+      return;
+    }
+    this.#length = 0;
+    // Recovery takes an empty file for a torn one.
+    this.#grow().catch(() => undefined);
+  }
+
   close(): void {
+    this.#isClosed = true;
     closeSync(this.#file);
   }
 
@@ -91,6 +117,8 @@ class SegmentFile implements Segment {
   async #addStep(): Promise<void> {
     if (this.#length === 0) await syncFolder(this.#folder);
     for (let left = STEP_BYTES; left > 0;) {
+      // Another file may have the descriptor by now.
+      if (this.#isClosed) throw closedFailure();
       const { bytesWritten } = await writeBytes(this.#file, ZEROS, 0, left, this.#length + STEP_BYTES - left);
       left -= bytesWritten;
     }

@@ -5,6 +5,7 @@ import { FreeSpace, type MeasureSpace } from '../../adapters/disk/free-space.js'
 import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
 import { openWhenSpace } from '../../adapters/disk/space-waits.js';
 import { defaultWriteBufferBytes, memoryScale } from '../../adapters/system/machine-memory.js';
+import { isFull } from '../../core/disk-space.js';
 import type { WalStore } from '../../node/log/wal-store.js';
 import type { Log } from '../../ports/log.js';
 import type { NodeStoreOptions } from './node-store.js';
@@ -32,16 +33,21 @@ export class NodeDisk {
   /** Returns the store's options that depend on the machine. The disk has been measured once {@link withSpace} ran. */
   storeOptions(): Pick<NodeStoreOptions, 'space' | 'segmentBytes' | 'tuning' | 'compaction'> {
     const { space } = this;
-    const { segmentBytes, writeBufferBytesMax } = fileSizesFor(space.stats?.capacityBytes);
+    const { segmentBytes, writeBufferBytesMax, ...sizes } = fileSizesFor(space.stats?.capacityBytes);
     return {
       space,
       segmentBytes,
       tuning: {
+        ...sizes,
         cacheBytes: Math.floor(BLOCK_CACHE_BYTES * memoryScale()),
         writeBufferBytes: Math.min(defaultWriteBufferBytes(), writeBufferBytesMax),
         onVerified: (done, total) => this.startup.verified(done, total),
       },
-      compaction: { listener: this.monitor },
+      compaction: {
+        listener: this.monitor,
+        freeBytes: (wanted) => space.makeRoom(wanted),
+        isFull: () => isFull(space.level),
+      },
     };
   }
 

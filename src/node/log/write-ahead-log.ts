@@ -48,7 +48,7 @@ export class WriteAheadLog {
   readonly #segmentBytes: number;
   readonly #onFatal: OnFatal;
   readonly #full: FullSegment[];
-  #free: Segment[] = [];
+  #free: FullSegment[] = [];
   #current: Segment;
   #at: number;
   #durable: number;
@@ -155,7 +155,7 @@ export class WriteAheadLog {
     this.#appended = position;
     if (this.#at >= this.#segmentBytes) {
       this.#full.push({ segment: this.#current, last: this.#durable, bytes: this.#at });
-      this.#current = this.#free.pop() ?? this.#disk.add();
+      this.#current = this.#free.pop()?.segment ?? this.#disk.add();
       this.#at = 0;
     }
     sealEntry(entry, this.id, position, this.#disk.checksum);
@@ -177,11 +177,15 @@ export class WriteAheadLog {
   release(position: number): void {
     this.assertCheckpoint(position);
     this.#release(position);
+    // A burst, or an earlier process with larger segments, may have left a long file. Recovery needs the entry at the
+    // checkpoint.
+    for (const { segment, last } of this.#free)
+      if (last < position) segment.eraseIfAbove?.(1.25 * this.#segmentBytes + PREALLOCATED_BYTES_MAX);
   }
 
   #release(position: number): void {
     this.#released = position;
-    while (this.#full.length > 0 && this.#full[0]!.last <= position) this.#free.push(this.#full.shift()!.segment);
+    while (this.#full.length > 0 && this.#full[0]!.last <= position) this.#free.push(this.#full.shift()!);
   }
 
   close(): void {

@@ -53,6 +53,7 @@ import { OwnerPath } from './owner-path.js';
 import { RecordTable, type CachedRecord } from '../records/record-table.js';
 import type { RecordStep, RecordWatcher } from './record-watcher.js';
 import { RecordLoader } from './record-loader.js';
+import { NO_SPACE, type SpacePolicy } from './space-policy.js';
 import type { ReplySink } from '../peers/pending-replies.js';
 
 interface ReplicaOptions {
@@ -73,6 +74,8 @@ interface ReplicaOptions {
   readonly floor: Ballot;
   /** Returns a metadata entry to piggyback on the next commit. */
   readonly piggyback: () => MetadataChange | undefined;
+  /** Without it, the disk is never full. */
+  readonly space?: Pick<SpacePolicy, 'mayAccept' | 'mayPromise'> | undefined;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -173,10 +176,7 @@ export class Replica {
   collect(key: string, accepted: Ballot, olderThan: Micros, done: (removed: boolean) => void): void {
     this.#registers.load(key, (entry) => {
       const floor = collect(entry.record, accepted, olderThan);
-      if (floor === undefined) {
-        done(false);
-        return;
-      }
+      if (floor === undefined) return done(false);
       this.#setFloor(maxBallot(this.#floor, floor));
       this.#change('purge', key, entry, emptyRecord(this.#floor), this.#options.self.node);
       this.#commit.whenDurable(entry.commit, () => {
@@ -354,6 +354,7 @@ export class Replica {
     const { key, ballot, state, skewEvidence, base } = message;
     const result = accept(entry.record, ballot, state, this.#context, skewEvidence);
     if (result.kind === 'changed') {
+      if (this.#options.space?.mayAccept(key, entry.record.state, state) === false) return NO_SPACE;
       this.#change('vote', key, entry, result.record, from, base);
       return ACCEPTED;
     }
@@ -376,6 +377,7 @@ export class Replica {
     const before = atFloor(entry.record, this.#floor);
     const result = prepare(before, ballot, this.#context, skewEvidence);
     if (result.kind !== 'changed') return result;
+    if (this.#options.space?.mayPromise(key, before.state) === false) return NO_SPACE;
     this.#change('vote', key, entry, result.record, from);
     const { accepted, state, maxOpTime } = before;
     const floor = state === null ? this.#floor : NO_BALLOT;

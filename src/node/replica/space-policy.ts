@@ -6,6 +6,7 @@ import { isFull, REPLACEMENT_BYTES_MAX } from '../../core/disk-space.js';
 import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency-record.js';
 import { majority } from '../../core/level.js';
 import { pendingBytes } from '../../core/register/intent.js';
+import type { PeerReply } from '../../core/register/peer-message.js';
 import type { State } from '../../core/register/state.js';
 import { sameVersion } from '../../core/register/version.js';
 import type { Ring } from '../../core/ring.js';
@@ -25,6 +26,8 @@ interface SpacePolicyDeps {
 const ANNOUNCE_MS = 250;
 /** What a `critical` replica still takes, so that writes that were in flight can be completed by read repair. */
 const CRITICAL_ALLOWANCE_BYTES = 2 * 1024 * 1024;
+
+export const NO_SPACE: PeerReply = Object.freeze({ kind: 'refused', code: 'OVERLOADED' });
 
 export class SpacePolicy {
   #fullSinceMs: number | undefined;
@@ -104,7 +107,8 @@ export function holdsData(state: State): boolean {
 }
 
 function addsData(before: State | null, after: State): boolean {
-  if (!holdsData(after)) return false;
+  // The repair of a damaged value replaces one that was on the disk.
+  if (!holdsData(after) || before?.isDamaged === true) return false;
   if (before === null || !holdsData(before) || dataBytes(after) > dataBytes(before)) return true;
   const isOverwrite = before.intent === null && !sameVersion(before.version, after.version);
   return isOverwrite && after.valueLength > REPLACEMENT_BYTES_MAX;

@@ -1,0 +1,79 @@
+/** Nodes on small real file systems. The tests are skipped where this user may not mount one. */
+import test from 'ava';
+import { until } from '../../until.js';
+import { untilAnswered } from '../calls/client-helpers.js';
+import { cliIn } from '../cli/run-cli.js';
+import {
+  assertDiskFull,
+  assertReadable,
+  deleteAll,
+  fillCluster,
+  isNodeFull,
+  logOf,
+  putBatch,
+  untilWritable,
+} from './full-disk-steps.js';
+import { CAN_MOUNT, clusterOnDisks, MEBIBYTE } from './small-disk.js';
+
+const withMounts = CAN_MOUNT ? test.serial : test.serial.skip;
+
+withMounts('three full nodes refuse new data, serve reads and deletes, and resume without a restart', async (t) => {
+  const { cluster, disks } = await clusterOnDisks(t, [40, 40, 40]);
+  const pids = cluster.nodes.map(({ pid }) => pid);
+  const client = await cluster.connect({ timeoutMs: 30_000 });
+  const lease = await client.lock('lock', { ttlMs: 120_000 });
+  const keys = await fillCluster(client, 'key');
+  t.true(keys.length * 32 * 1024 > 12 * MEBIBYTE, `${keys.length} values fit`);
+  // Keep the disks full, whatever the next checkpoint frees.
+  for (const disk of disks) await disk.fill(4 * MEBIBYTE);
+  for (const index of [0, 1, 2]) await until(() => isNodeFull(cluster, index));
+
+  await assertDiskFull(t, client.put('new', 1));
+  await assertDiskFull(t, client.put('new', 1, { opId: 'put' }));
+  await assertDiskFull(t, client.compareAndSet('new', 1, { expect: 'absent' }));
+  await assertDiskFull(t, client.increment('new'));
+  await assertDiskFull(t, client.atomic().delete(keys[0]!).put('new', 1).commit());
+  t.false((await client.get('new')).found);
+  t.regex(await logOf(cluster, 0), /"warn".*The disk is nearly full.*"error".*The disk is full/s);
+  const status = await cliIn('.')('status', '--cluster', cluster.file);
+  t.regex(status.out, /n3: the disk is full \(\d+ MiB of 40 MiB free, reserve 10 MiB\)/);
+  const remote = await cliIn('.')('status', '--nodes', cluster.addresses[0]!, '--json');
+  t.like(JSON.parse(remote.out), { nodes: [{ ready: true, disk: { capacityBytes: 40 * MEBIBYTE } }] });
+  t.regex(await (await fetch(`http://${cluster.nodes[0]!.http}/metrics`)).text(), /^fulcrum_disk_full.* 1$/m);
+
+  await lease.release();
+  await client.delete(keys[0]!, { opId: 'delete' });
+  await client.atomic().delete(keys[1]!).delete(keys[2]!).commit({ opId: 'transaction' });
+  const isKept = (_: string, index: number): boolean => index % 10 >= 7;
+  await deleteAll(
+    client,
+    keys.filter((key, index) => !isKept(key, index)),
+  );
+  await untilWritable(cluster, client);
+  await assertReadable(t, client, keys.filter(isKept));
+  await (await client.lock('lock')).release();
+  t.deepEqual(
+    cluster.nodes.map(({ running, pid }) => running && pid),
+    pids,
+  );
+});
+
+withMounts('a node survives a disk that another program fills, and starts on it', async (t) => {
+  const { cluster, disks } = await clusterOnDisks(t, [64]);
+  const disk = disks[0]!;
+  const client = await cluster.connect({ timeoutMs: 30_000 });
+  const { stored } = await putBatch(client, 'key');
+  await disk.fill();
+  stored.push(...(await fillCluster(client, 'late')));
+  await client.delete(stored.pop()!);
+
+  await cluster.kill('n1');
+  await disk.fill();
+  t.is(await disk.freeBytes(), 0);
+  await cluster.restart('n1');
+  await assertReadable(t, client, stored);
+  await assertDiskFull(t, client.put('new', 1));
+  await untilAnswered(() => client.delete(stored.pop()!));
+  await disk.unfill();
+  await untilWritable(cluster, client);
+});
