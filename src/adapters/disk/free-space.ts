@@ -78,9 +78,9 @@ export class FreeSpace implements DiskSpace {
     return { level, freeBytes, capacityBytes, reserveBytes: reserveBytesOf(capacityBytes) };
   }
 
-  /** Whether even a small write might fail. */
-  get isExhausted(): boolean {
-    return this.#measured !== undefined && this.#measured.freeBytes < MEBIBYTE;
+  /** Whether even a small write might fail unless the reserve file shrinks first. */
+  get mustShrinkFile(): boolean {
+    return this.#measured !== undefined && this.#measured.freeBytes < MEBIBYTE && this.#fileBytes > 0;
   }
 
   /** Starts the periodic measurement and the reserve file. Call it once the node has locked its folder. */

@@ -34,13 +34,14 @@ import {
 } from './level-database.js';
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { readEntries, type Bounds } from './level-iterator.js';
+import { deleteLeftoverTables, tablesInUse } from './level-leftovers.js';
 import { LevelReader } from './level-reader.js';
 import { LevelWriter, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
 import { decodeStoredRecord, viewRecord } from './record-codec.js';
 import { HeaderConversion } from './header-conversion.js';
 import { changesOf, metadataKey } from './level-changes.js';
-import { damagedRecord, openFailure, readFailure, writeFailure } from './store-failures.js';
+import { damagedRecord, isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
 import { ValueCollector } from './value-collector.js';
 import { pointerIn, recordAt, type ValuePointer } from './value-pointer.js';
 import { ValueFiles } from './value-files.js';
@@ -217,8 +218,11 @@ class LevelStore implements ProvisionalStore {
   close(): Promise<void> {
     this.#closing ??= Promise.all([this.#written, this.#compactor?.stop(), this.#headers.stop()]).then(async () => {
       await Promise.allSettled(this.#reads);
+      const inUse = isDiskFull(this.#failure) ? tablesInUse(this.#database) : undefined;
       await this.#opened.close();
       await this.#values.close();
+      // If this fails, the next opening deletes them.
+      if (inUse !== undefined) await deleteLeftoverTables(this.#folder, inUse).catch(() => undefined);
     });
     return this.#closing;
   }

@@ -18,6 +18,8 @@ interface ReopeningOptions {
   readonly folder: string;
   /** Opens the closed store again. It must throw {@link DamagedStore} if another attempt cannot succeed. */
   readonly reopen: () => Promise<Store>;
+  /** Rejects if the disk has too little space to open the store again. */
+  readonly requireSpace?: (() => Promise<void>) | undefined;
 }
 
 /** Reports transient failures as a `TransientFailure`. The caller decides whether to repeat the operation. */
@@ -106,6 +108,7 @@ export class ReopeningStore implements Store {
   async #replaceStore(): Promise<void> {
     // Keep serving reads while the store could not be opened anyway.
     await requireDescriptors();
+    await this.#options.requireSpace?.();
     const failed = this.#store;
     this.#store = undefined;
     await failed?.close();

@@ -2,8 +2,10 @@
 import type { Store, StoreBatch } from '../../ports/store.js';
 import type { Segment, WalDisk } from '../../ports/wal-disk.js';
 import type { FreeSpace } from './free-space.js';
+import { bytesToReopen } from './level-leftovers.js';
 import { isDiskFull, writeFailure } from './store-failures.js';
 
+const NO_SPACE = 'no space left on device';
 /** A segment file grows in steps of this size. */
 const SEGMENT_STEP_BYTES = 1024 * 1024;
 /** Covers a record's ballots, its pointer and its entry in the expiry index. */
@@ -43,7 +45,7 @@ async function roomAfterFailure(space: FreeSpace, bytes: number, failures: numbe
  * queue, so garbage collection goes on. Writes must not overlap.
  */
 export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: string): Store {
-  const noSpace = (): Error => writeFailure(folder, new Error('no space left on device'));
+  const noSpace = (): Error => writeFailure(folder, new Error(NO_SPACE));
   return {
     get mayBeDamaged() {
       return store.mayBeDamaged;
@@ -58,10 +60,16 @@ export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: str
       void space.waitFor(bytesOf(batch)).then((fits) => (fits ? store.write(batch, done) : done(noSpace()))),
     // This call may not be delayed, or it could remove the entry of a later write. The sweeper repeats a skipped one.
     forgetExpiries: (expiries, done) => {
-      if (space.isExhausted) setImmediate(done, null);
+      if (space.mustShrinkFile) void space.makeRoom(SEGMENT_STEP_BYTES).then(() => done(null));
       else store.forgetExpiries(expiries, done);
     },
   };
+}
+
+/** Rejects unless the store in `folder` can be reopened. A folder that cannot be read is left to that attempt. */
+export async function requireSpaceToReopen(space: FreeSpace, folder: string): Promise<void> {
+  const bytes = await bytesToReopen(folder).catch(() => 0);
+  if ((await space.makeRoom(bytes)) < bytes) throw new Error(NO_SPACE);
 }
 
 function bytesOf({ records, metadata }: StoreBatch): number {

@@ -1,7 +1,7 @@
 /** Tells the errors after which a storage operation may be repeated from those after which the node must exit. */
 import { TransientFailure } from '../../core/transient-failure.js';
 import { CodecError } from '../wire/codec-error.js';
-import { innermostMessage } from './store-failures.js';
+import { innermostMessage, isDiskFull } from './store-failures.js';
 
 /** EMFILE and ENFILE, as libuv, glibc and musl word them. LevelDB's errors have no error code. */
 const NO_DESCRIPTORS = /too many open files|file table overflow|no file descriptors available/i;
@@ -9,9 +9,14 @@ const NO_DESCRIPTORS = /too many open files|file table overflow|no file descript
 const NOT_OPENED = /: (cannot allocate memory|out of memory|permission denied)$/i;
 const MISSING = /no such file or directory/i;
 
-/** Whether a write failed because a file or folder could not be opened, and so not in a write or sync call. */
+/**
+ * Whether a write failed because a file or folder could not be opened, and so not in a write or sync call, or for lack
+ * of space. A sync can report that too, but reopening then writes LevelDB's log to a new table and starts a new value
+ * file, so nothing relies on the data that was not synced.
+ */
 export function isTransientWrite(error: unknown): boolean {
   const [call, reason] = [systemCallOf(error), innermostMessage(error)];
+  if (isDiskFull(error)) return true;
   if (call !== undefined) return call === 'open' && !MISSING.test(reason);
   return isFromLevelDb(reason) && (NO_DESCRIPTORS.test(reason) || NOT_OPENED.test(reason));
 }
@@ -31,7 +36,9 @@ export function transientFailure(
   const reason = innermostMessage(cause);
   const remedy = NO_DESCRIPTORS.test(reason)
     ? 'Close connections or raise the limit on open files (ulimit -n)'
-    : 'Check the disk, its permissions and the free memory';
+    : isDiskFull(cause)
+      ? 'Free some disk space'
+      : 'Check the disk, its permissions and the free memory';
   const message = `The store in ${folder} cannot ${action}: ${reason}. No data was lost. ${remedy}; the node then resumes.`;
   return new TransientFailure(message, cause);
 }

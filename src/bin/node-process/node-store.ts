@@ -8,7 +8,7 @@ import { openProvisionalStore, type LevelStoreOptions } from '../../adapters/dis
 import { exists } from '../../adapters/disk/private-files.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
-import { storeWaitingForSpace, walWaitingForSpace } from '../../adapters/disk/space-waits.js';
+import { requireSpaceToReopen, storeWaitingForSpace, walWaitingForSpace } from '../../adapters/disk/space-waits.js';
 import { ReopeningStore } from '../../adapters/disk/reopening-store.js';
 import { openFailure, TruncatedLog } from '../../adapters/disk/store-failures.js';
 import {
@@ -74,7 +74,8 @@ export async function openNodeStore({
     mayConvert,
   };
   const first = await openProvisionalStore(levelOptions);
-  const store = new ReopeningStore(first, { folder: storeFolder, reopen: () => reopen(levelOptions) });
+  const requireSpace = space && ((): Promise<void> => requireSpaceToReopen(space, storeFolder));
+  const store = new ReopeningStore(first, { folder: storeFolder, reopen: () => reopen(levelOptions), requireSpace });
   const confirmStore = async (end: WalEnd): Promise<void> => {
     if (end === 'truncated' && isOnlyCopy && !exists(marker)) throw new TruncatedLog(logFolder, marker);
     if (end !== 'intact') options.log.warn({ folder: logFolder }, WAL_WARNINGS[end]);
