@@ -6,7 +6,8 @@ export interface Segment {
   read(): Uint8Array;
   /**
    * Writes the bytes and calls back asynchronously once they are synced. Only one write may be in flight. The file is
-   * always extended beyond the write, so that recovery can detect truncation.
+   * always extended beyond the write, so that recovery can detect truncation. A `TransientFailure` means that
+   * none of the bytes was written.
    */
   write(at: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
   /** Erases a segment that is no longer needed if it takes more than `bytesMax`, to return its disk space. */
@@ -17,7 +18,7 @@ export interface Segment {
 export interface WalDisk {
   /** The existing segments, in any order. */
   readonly segments: readonly Segment[];
-  /** Creates an empty segment. */
+  /** Creates an empty segment. It may be called again after it throws a `TransientFailure`. */
   add(): Segment;
   readonly checksum: Checksum;
   close(): void;

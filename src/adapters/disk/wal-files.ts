@@ -21,6 +21,7 @@ import { closedFailure } from '../../core/errors.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 import { PRIVATE_FILE, PRIVATE_FOLDER, syncFolder } from './private-files.js';
 import { writeFailure } from './store-failures.js';
+import { isTransientWrite, transientFailure } from './transient-errors.js';
 
 const STEP_BYTES = 1024 * 1024;
 const ZEROS = new Uint8Array(STEP_BYTES);
@@ -39,16 +40,24 @@ export async function openLogFiles(folder: string): Promise<WalDisk> {
   return {
     segments: [...segments],
     add: () => {
+      try {
+        segments.push(new SegmentFile(folder, `${String(last + 1).padStart(3, '0')}.log`));
+      } catch (error) {
+        throw preparationFailure(folder, error);
+      }
       last += 1;
-      const segment = new SegmentFile(folder, `${String(last).padStart(3, '0')}.log`);
-      segments.push(segment);
-      return segment;
+      return segments.at(-1)!;
     },
     checksum: (bytes) => crc32(bytes),
     close: () => {
       for (const segment of segments) segment.close();
     },
   };
+}
+
+/** Creates the error for a failure to create or extend a segment, which precedes the write of an entry. */
+function preparationFailure(folder: string, error: unknown): Error {
+  return isTransientWrite(error) ? transientFailure(folder, 'write', error) : writeFailure(folder, error);
 }
 
 class SegmentFile implements Segment {
@@ -77,7 +86,7 @@ class SegmentFile implements Segment {
     if (end > this.#length) {
       this.#grow().then(
         () => this.write(at, bytes, done),
-        (error: unknown) => done(writeFailure(this.#folder, error)),
+        (error: unknown) => done(preparationFailure(this.#folder, error)),
       );
       return;
     }

@@ -2,6 +2,7 @@
 import { SEGMENT_BYTES_MIN } from '../../core/disk-space.js';
 import { violated, type OnFatal } from '../../core/invariants.js';
 import { entriesIn, isTorn, isTruncated, sealEntry, contiguousEntriesAfter } from '../../core/log/entry.js';
+import { TransientFailure } from '../../core/transient-failure.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 
 /** Segment size. An entry may extend past it; the next entry then starts another segment. */
@@ -146,25 +147,33 @@ export class WriteAheadLog {
 
   /**
    * Appends an entry and calls `done` once it is synced. `entry` must start with space for the header. Only one append
-   * may be in flight.
+   * may be in flight. After a {@link TransientFailure}, the WAL has no part of the entry and accepts the next append.
    */
   append(entry: Uint8Array, done: (error: Error | null) => void): void {
     const position = this.#durable + 1;
     if (position !== this.#appended + 1)
       violated(this.#onFatal, 'wal-appends-in-sequence', { position, appended: this.#appended });
-    this.#appended = position;
-    if (this.#at >= this.#segmentBytes) {
-      this.#full.push({ segment: this.#current, last: this.#durable, bytes: this.#at });
-      this.#current = this.#free.pop()?.segment ?? this.#disk.add();
-      this.#at = 0;
+    try {
+      if (this.#at >= this.#segmentBytes) this.#switchSegment();
+    } catch (error) {
+      return done(error as Error);
     }
+    this.#appended = position;
     sealEntry(entry, this.id, position, this.#disk.checksum);
     this.#current.write(this.#at, entry, (error) => {
+      if (error instanceof TransientFailure) this.#appended = position - 1;
       if (error !== null) return done(error);
       this.#at += entry.length;
       this.#durable = position;
       done(null);
     });
+  }
+
+  #switchSegment(): void {
+    const next = this.#free.pop()?.segment ?? this.#disk.add();
+    this.#full.push({ segment: this.#current, last: this.#durable, bytes: this.#at });
+    this.#current = next;
+    this.#at = 0;
   }
 
   /** Stops the node unless a checkpoint may be taken at this position. */

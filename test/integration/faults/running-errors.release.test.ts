@@ -1,0 +1,44 @@
+/** Fails each call that opens or syncs a file of a running store in turn. */
+import test from 'ava';
+import { canAttach, workloadRunner } from './injected-workload.js';
+
+const traced = canAttach ? test.serial : test.serial.skip;
+/** More than the calls of one thread that open a file while the store reopens. */
+const REOPENING_CALLS = 70;
+
+traced('the store recovers from EMFILE in any call that opens a file', async (t) => {
+  const run = await workloadRunner(t);
+  const stalls: string[] = [];
+  for (let when = 1; ; when += 1) {
+    const outcome = await run('openat', 'EMFILE', when);
+    if (outcome.injected.length === 0) break;
+    t.like(outcome, { fatal: undefined, wrong: { length: 0 } }, outcome.injected.join('\n'));
+    stalls.push(...outcome.stalls);
+  }
+  for (const file of [/log\/\d+\.log/, /store\/\d+\.log/, /\.ldb/, /\.val/]) t.regex(stalls.join('\n'), file);
+});
+
+traced('the store recovers from a second EMFILE while it reopens', async (t) => {
+  const run = await workloadRunner(t);
+  const stalls: string[] = [];
+  for (let step = 1; step <= REOPENING_CALLS; step += 1) {
+    const outcome = await run('openat', 'EMFILE', `6..${6 + step}+${step}`);
+    t.like(outcome, { fatal: undefined, wrong: { length: 0 } }, outcome.injected.join('\n'));
+    stalls.push(...outcome.stalls);
+  }
+  t.true(stalls.length >= REOPENING_CALLS);
+});
+
+for (const call of ['fdatasync', 'fsync'])
+  traced(`a failed ${call} is never repeated, and loses no acknowledged write`, async (t) => {
+    const run = await workloadRunner(t);
+    let fatal = 0;
+    for (let when = 1; ; when += 1) {
+      const outcome = await run(call, 'EIO', when);
+      if (outcome.injected.length === 0) break;
+      t.like(outcome, { stalls: { length: 0 }, wrong: { length: 0 } }, outcome.injected.join('\n'));
+      // The workload may end before it notices a failure in the last background compaction.
+      if (outcome.fatal !== undefined) fatal += 1;
+    }
+    t.true(fatal > 0);
+  });
