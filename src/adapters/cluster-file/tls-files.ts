@@ -164,6 +164,8 @@ class ReloadingTls implements Tls {
       const files = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key), name: this.name };
       this.#tls = checkedTls(files, this.#paths);
     } catch (error) {
+      // The files may be fine, so the next refresh reads them again.
+      if (['EMFILE', 'ENFILE'].includes((error as NodeJS.ErrnoException).code ?? '')) return void (this.#seen = '');
       const message = `The changed TLS files were not loaded, so the previous certificate stays in use until ${cert}, its key or the CA file changes again.`;
       process.emitWarning(message, { code: 'FULCRUM_TLS_RELOAD', detail: (error as Error).message });
     }

@@ -1,6 +1,8 @@
 /** Tests that errors during cleanup, polling and certificate reloading are reported rather than swallowed. */
 import { once } from 'node:events';
+import fs from 'node:fs';
 import { mkdir, mkdtemp, rm, utimes, writeFile } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -10,8 +12,10 @@ import { readClusterFile } from '../../../src/adapters/cluster-file/cluster-file
 import { readTls } from '../../../src/adapters/cluster-file/tls-files.js';
 import { readDamageMarker } from '../../../src/adapters/disk/data-folder.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
+import { usersSaver } from '../../../src/bin/node-process/node-users.js';
 import { RestoredNode } from '../../../src/bin/node-process/restored-node.js';
 import { runMemberChange, type ChangingCluster } from '../../../src/client/member-change.js';
+import { until } from '../../until.js';
 import { Authority } from '../edge/certificates.js';
 
 const failing = (message: string) => (): Promise<never> => Promise.reject(new Error(message));
@@ -34,6 +38,35 @@ test('an invalid replacement certificate causes a warning, and the previous one 
   tls.refresh!();
   t.like((await warned)[0], { code: 'FULCRUM_TLS_RELOAD' });
   t.is(tls.cert, cert);
+});
+
+test.serial('a renewed certificate is loaded after a shortage of file descriptors', async (t) => {
+  const folder = await tempFolder(t);
+  const authority = await Authority.make('ours');
+  const [issued, renewed] = [authority.issue('client'), authority.issue('other')];
+  for (const name of ['ca', 'cert', 'key'] as const) await writeFile(join(folder, name), issued[name]);
+  const tls = await readTls({ ca: 'ca', cert: 'cert', key: 'key', name: undefined }, folder);
+  for (const name of ['cert', 'key'] as const) await writeFile(join(folder, name), renewed[name]);
+  await utimes(join(folder, 'cert'), 1, 1);
+  const { readFileSync } = fs;
+  fs.readFileSync = (): never => {
+    throw Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+  };
+  syncBuiltinESMExports();
+  tls.refresh!();
+  fs.readFileSync = readFileSync;
+  syncBuiltinESMExports();
+  tls.refresh!();
+  t.deepEqual(Buffer.from(tls.cert), Buffer.from(renewed.cert));
+});
+
+test('a failure to save the users is logged, and the write is repeated', async (t) => {
+  const folder = join(await tempFolder(t), 'missing');
+  const file = join(folder, 'users.json');
+  await new Promise((error) => usersSaver(file, { error })('users'));
+  await mkdir(folder);
+  await until(() => fs.existsSync(file));
+  t.is(fs.readFileSync(file, 'utf8'), 'users');
 });
 
 test('an unreadable corruption marker file is not treated as a sign of healthy data', async (t) => {

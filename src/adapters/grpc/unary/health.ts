@@ -70,6 +70,8 @@ export class Health {
         call.request = service[name]!.requestDeserialize(call.request as Buffer);
         handlers[name.toLowerCase()]!(call, answer);
       } catch (error) {
+        // Loading can fail for lack of file descriptors, so the next request tries again.
+        if (this.#made === undefined) this.#making = undefined;
         refuse(status.INTERNAL, String(error));
       }
     };

@@ -39,7 +39,11 @@ export function addReflection(server: ServiceRegistry): void {
       made ??= makeReflection();
       made.then(
         (services) => answer(call, services.get(path)!),
-        (error: unknown) => call.emit('error', frameRefusal(error)),
+        (error: unknown) => {
+          // Loading can fail for lack of file descriptors, so the next request tries again.
+          made = undefined;
+          call.emit('error', frameRefusal(error));
+        },
       );
     };
     server.addService(bytesService(path), { [METHOD]: serve as UntypedHandleCall });
