@@ -162,11 +162,11 @@ test.serial('a node refuses to start on a read-only data folder and keeps its da
   await nothingIsLost(t, started);
 });
 
-test.serial('a node with a full disk exits with the reason and keeps all acknowledged writes', async (t) => {
+test.serial('a node that cannot write exits with the reason and keeps all acknowledged writes', async (t) => {
   const started = await start(t);
   const { cluster, client } = started;
   await cluster.kill('n3');
-  // Simulate a full disk with a file size limit (in blocks of 512 or 1024 bytes).
+  // The file size limit is in blocks of 512 or 1024 bytes.
   const args = ['-c', 'ulimit -f 2000; exec "$0" "$@"', process.execPath, NODE_PROCESS];
   const limited = spawn('/bin/sh', [...args, '--config', cluster.file, '--id', 'n3'], {
     stdio: ['ignore', 'ignore', 'pipe'],

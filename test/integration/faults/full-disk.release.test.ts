@@ -111,7 +111,7 @@ withMounts('a node without any space waits instead of exiting, while it runs and
     await disk.fill(6 * MEBIBYTE);
     const keys = await writing;
     await disk.unfill();
-    stored.push(keys.pop()!);
+    stored.push(...keys.splice(0, 1));
     await deleteAll(client, keys);
     await untilWritable(cluster, client);
     await until(async () => (await disk.freeBytes()) > 30 * MEBIBYTE);
@@ -127,5 +127,5 @@ withMounts('a node without any space waits instead of exiting, while it runs and
   await disk.unfill();
   await starting;
   await untilAnswered(() => client.put('new', 1));
-  await assertReadable(t, client, stored.filter(Boolean));
+  await assertReadable(t, client, stored);
 });
