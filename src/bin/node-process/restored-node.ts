@@ -30,6 +30,8 @@ export class RestoredNode {
     await openDataFolder({ folder: draft, cluster: cluster.topology.name, node: node.id });
     const log = createLogger({ fields: { node: node.id }, level: 'error' });
     const store = await openNodeStore({ folder: draft, clock: systemClock, random: systemRandom, log });
+    // A restore that fills the disk must fail, not wait for space as a node does.
+    store.limitRetries();
     return new RestoredNode(node.id, folder, draft, store);
   }
 

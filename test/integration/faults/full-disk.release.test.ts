@@ -1,10 +1,11 @@
 /** The long forms of full-disk.test.ts. */
 import { randomBytes } from 'node:crypto';
-import { rm } from 'node:fs/promises';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { until } from '../../until.js';
 import { connectToNode, untilAnswered } from '../calls/client-helpers.js';
+import { cliIn, workFolder } from '../cli/run-cli.js';
 import {
   assertDiskFull,
   assertReadable,
@@ -16,7 +17,7 @@ import {
   untilWritable,
   VALUE,
 } from './full-disk-steps.js';
-import { CAN_MOUNT, clusterOnDisks, MEBIBYTE } from './small-disk.js';
+import { CAN_MOUNT, clusterOnDisks, MEBIBYTE, smallDisk } from './small-disk.js';
 
 const withMounts = CAN_MOUNT ? test.serial : test.serial.skip;
 
@@ -128,4 +129,20 @@ withMounts('a node without any space waits instead of exiting, while it runs and
   await starting;
   await untilAnswered(() => client.put('new', 1));
   await assertReadable(t, client, stored);
+});
+
+withMounts('a full cluster can be backed up, and a restore that does not fit fails and leaves nothing', async (t) => {
+  const { cluster } = await clusterOnDisks(t, [64]);
+  await fillCluster(await cluster.connect({ timeoutMs: 30_000 }), 'key');
+  const backup = join(await workFolder(t), 'backup');
+  const taken = await cliIn('.')('backup', backup, '--cluster', cluster.file);
+  t.is(taken.code, 0, taken.err);
+  const target = await smallDisk(t, 16);
+  const file = join(target.root, 'cluster.json');
+  await cluster.stop();
+  await writeFile(file, JSON.stringify({ ...JSON.parse(await readFile(cluster.file, 'utf8')), name: 'restored' }));
+  const restored = await cliIn('.')('restore', backup, '--cluster', file);
+  t.not(restored.code, 0);
+  t.regex(restored.err, /the disk is full|no space left on device/i);
+  t.deepEqual(await readdir(target.root), ['cluster.json']);
 });
