@@ -1,5 +1,5 @@
 /** Starts node processes and waits until they are ready. If one fails, the others are killed. */
-import { awaitLinks, awaitReady, type StartProblem } from './readiness.js';
+import { awaitLinks, awaitReady, readinessAt, type StartProblem } from './readiness.js';
 import { type ClusterFile, folderOf } from '../../src/adapters/cluster-file/cluster-file.js';
 import { NODE_EXIT } from './node-exit.js';
 import { spawnNode, type NodeChild, type SpawnOptions } from './node-child.js';
@@ -70,7 +70,8 @@ async function startNodes(
     await Promise.all(children.map(killAndWait));
     throw error;
   }
-  const problem = await firstProblem(children);
+  const first = await firstProblem(children);
+  const problem = first && (await withStartingNodes(first, cluster.topology.nodes));
   if (problem === undefined) await awaitLinks(cluster.topology.nodes);
   else await Promise.all(children.map(killAndWait));
   return { children, problem };
@@ -86,4 +87,19 @@ async function firstProblem(children: readonly NodeChild[]): Promise<StartProble
     };
     for (const child of children) awaitReady(child).then(end, reject);
   });
+}
+
+/** Adds the reasons of the nodes that are still opening their stores, for which a timed-out node may have waited. */
+export async function withStartingNodes(
+  problem: StartProblem,
+  nodes: readonly { readonly id: string; readonly http: string }[],
+): Promise<StartProblem> {
+  if (problem.exit !== undefined) return problem;
+  const answers = await Promise.all(nodes.map(({ http }) => readinessAt(http)));
+  const reasons = answers.flatMap((one, index) =>
+    one?.node === nodes[index]!.id && one.startup !== undefined && !problem.message.startsWith(`Node ${one.node} `)
+      ? [`Node ${one.node} is not ready either: ${one.reason}`]
+      : [],
+  );
+  return { ...problem, message: [problem.message, ...reasons].join('\n') };
 }

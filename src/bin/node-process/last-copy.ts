@@ -12,7 +12,7 @@ import { membershipIn } from '../salvage/replica-vote.js';
 import { surveySource } from '../salvage/source-survey.js';
 import { configOfFile, dialledBy } from './initial-membership.js';
 
-const POLL_MS = 250;
+const POLL_MS = 500;
 const PROBE_TIMEOUT_MS = 2_000;
 /** Peers that start together with this node need a few seconds to vote without it. */
 const FIRST_LOG_MS = 5_000;

@@ -3,6 +3,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { withStartingNodes } from '../../../cluster/processes/start-nodes.js';
+import { until } from '../../until.js';
 import { openedNodeStore } from '../../adapters/disk/opened-node-store.js';
 import { filesOf } from '../../adapters/disk/start-fixture.js';
 import { dataFiles, flipBit } from '../../bin/salvage/salvage-fixture.js';
@@ -71,6 +73,10 @@ test('two damaged nodes of three keep their stores, and their advice restores ev
   const before = nodes.slice(0, 2).map(({ folder }) => storedFiles(folder));
   const started = nodes.map(({ id }) => startNode(t, root, id));
   for (const node of started.slice(0, 2)) await node.waitForOutput(/may hold the last copy.*Start n\d, n3\. If/);
+  const timeout = { exit: undefined, message: 'Node n3 was not ready.' };
+  await until(async () =>
+    /n1 is not ready either: .*npx fulcrum salvage/.test((await withStartingNodes(timeout, nodes)).message),
+  );
   for (const { child } of started) child.kill('SIGTERM');
   const [{ code, err }] = (await Promise.all(started.map(({ finished }) => finished))) as [Finished];
   t.is(code, 3);
