@@ -209,7 +209,7 @@ test('a store with a corrupt manifest is rejected as damaged', async (t) => {
   t.regex((await refusal(t, folder)).message, /damaged/);
 });
 
-for (const format of ['1', '5']) {
+for (const format of ['1', '6']) {
   test(`a store of another format, ${format}, is refused`, async (t) => {
     const folder = await newFolder(t);
     const database = new Level(folder);

@@ -23,6 +23,15 @@ interface Loss {
   readonly damage: (folder: string) => Promise<void>;
 }
 
+/** Starts n3. If its store cannot be opened, it does not listen until both of its peers are ready. */
+async function startOrWait(cluster: Awaited<ReturnType<typeof startChaosCluster>>): Promise<void> {
+  let hasStarted = false;
+  const started = cluster.processes.start('n3').finally(() => (hasStarted = true));
+  const isWaiting = async (): Promise<boolean> =>
+    (await readinessAt(cluster.nodes[2]!.http))?.reason?.includes('may hold the last copy') === true;
+  await Promise.race([started, until(() => hasStarted || isWaiting())]);
+}
+
 /** Asserts that no stale value is read, and that n3 recovers automatically once n2 is back. */
 export async function assertRecoversFrom(t: ExecutionContext, loss: Loss): Promise<void> {
   t.timeout(300_000);
@@ -37,13 +46,13 @@ export async function assertRecoversFrom(t: ExecutionContext, loss: Loss): Promi
   await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
   await loss.damage(n3.folder);
 
-  await Promise.all([cluster.processes.start('n1'), cluster.processes.start('n3')]);
+  await Promise.all([cluster.processes.start('n1'), startOrWait(cluster)]);
   // With n2 down, n3 must detect the loss from its own disk.
   const isReady = async (): Promise<boolean> => (await readinessAt(n3.http))?.ready === true;
   const hasVoted = await waitUntil(isReady, DECIDES_WITHIN_MS);
   // Restart n3 again to check that it still remembers having lost data.
   await cluster.kill('n3');
-  await cluster.processes.start('n3');
+  await startOrWait(cluster);
   const hasVotedThen = await waitUntil(isReady, DECIDES_WITHIN_MS);
   const read = await client.get(LAST_KEY, { level: 'QUORUM' }).catch((error: unknown) => error);
   t.true(
