@@ -124,8 +124,8 @@ export class Node implements Kv, NodeClock, RequestOwner {
       policy: () => this.policyState.policy,
       execute: this.#executeInternal,
     });
-    this.#shutdown = new Shutdown(this.#context, this.#admission, () => this.#stopBackground());
-    this.#readiness = new Readiness(this.#context, () => this.#acceptsRequests && this.#users.isKnown);
+    this.#shutdown = new Shutdown(this.#context, this.#admission, options.store, () => this.#stopBackground());
+    this.#readiness = new Readiness(this.#context, options.store, () => this.#acceptsRequests && this.#users.isKnown);
     this.#context.timed = (write) => this.live.timed(write);
     this.#context.replica.watchedBy(this.#background);
   }

@@ -7,6 +7,7 @@ import { PROBATION_MAX_MS, RECONNECT_BACKOFF_MAX_MS, SUSPECT_AFTER_MS } from '..
 import { majority } from '../core/level.js';
 import type { NodeState } from '../core/live/node-stats.js';
 import { MEMBERSHIP_KEY } from '../core/ring.js';
+import type { RetryingStore } from '../ports/retrying-store.js';
 import type { Peer } from './peers/peer.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 
@@ -23,6 +24,7 @@ export class Readiness {
   /** @param acceptsRequests - whether the node votes, has loaded the user list and is not stopping */
   constructor(
     private readonly context: CoordinatorContext,
+    private readonly store: RetryingStore,
     private readonly acceptsRequests: () => boolean,
   ) {}
 
@@ -35,6 +37,7 @@ export class Readiness {
   }
 
   get state(): Pick<NodeState, 'ready' | 'linksReason'> {
+    if (this.store.stall !== undefined) return { ready: false, linksReason: this.store.stall };
     if (!this.canServe) return { ready: false };
     if (this.#hasLinked) return { ready: true };
     const { links, clock, log } = this.context;

@@ -3,6 +3,7 @@
  * in flight, and only then closes its links. Until then it still votes.
  */
 import { SUSPECT_AFTER_MS, TOTAL_TIMEOUT_MS } from '../core/defaults.js';
+import type { RetryingStore } from '../ports/retrying-store.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import type { Admission } from './requests/load-shedding.js';
 
@@ -21,6 +22,7 @@ export class Shutdown {
   constructor(
     private readonly context: CoordinatorContext,
     private readonly admission: Admission,
+    private readonly store: RetryingStore,
     private readonly stopBackground: () => void,
   ) {}
 
@@ -35,6 +37,7 @@ export class Shutdown {
 
   async #run(): Promise<void> {
     const { links, replica, log } = this.context;
+    this.store.limitRetries?.();
     this.stopBackground();
     links.announceStop();
     await this.#finishRequests(DRAIN_MAX_MS);

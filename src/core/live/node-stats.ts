@@ -15,7 +15,7 @@ import type { TransactionStatus } from '../members/membership-config.js';
 export interface NodeState {
   /** Whether the node is a voter, reaches a majority, is not stopping, and has been linked with its running peers. */
   readonly ready: boolean;
-  /** Set while a node that already serves requests waits for those links. */
+  /** Set while the node's store is stalled, or a node that already serves requests waits for those links. */
   readonly linksReason?: string | undefined;
   readonly memberStatus: MemberStatus;
   readonly members: MemberStats;

@@ -39,7 +39,7 @@ export async function workloadRunner(t: ExecutionContext) {
     rmSync(folder, { recursive: true, force: true });
     await ask(folder);
     const options = ['-e', `trace=${call}`, '-e', `inject=${call}:error=${error}:when=${when}`];
-    const strace = spawn('strace', ['-o', trace, '-fy', '-p', String(child.pid), ...options], { stdio: 'pipe' });
+    const strace = spawn('strace', ['-o', trace, '-fyZ', '-p', String(child.pid), ...options], { stdio: 'pipe' });
     const closed = once(strace, 'close');
     await new Promise((resolve, reject) => {
       let said = '';

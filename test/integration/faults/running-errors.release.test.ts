@@ -8,25 +8,26 @@ const REOPENING_CALLS = 70;
 
 traced('the store recovers from EMFILE in any call that opens a file', async (t) => {
   const run = await workloadRunner(t);
-  const stalls: string[] = [];
+  const injected: string[] = [];
   for (let when = 1; ; when += 1) {
     const outcome = await run('openat', 'EMFILE', when);
     if (outcome.injected.length === 0) break;
     t.like(outcome, { fatal: undefined, wrong: { length: 0 } }, outcome.injected.join('\n'));
-    stalls.push(...outcome.stalls);
+    injected.push(...outcome.injected);
   }
-  for (const file of [/log\/\d+\.log/, /store\/\d+\.log/, /\.ldb/, /\.val/]) t.regex(stalls.join('\n'), file);
+  for (const file of [/log\/\d+\.log/, /store\/\d+\.log/, /\.ldb/, /\.val/]) t.regex(injected.join('\n'), file);
 });
 
 traced('the store recovers from a second EMFILE while it reopens', async (t) => {
   const run = await workloadRunner(t);
-  const stalls: string[] = [];
+  const injected: string[] = [];
   for (let step = 1; step <= REOPENING_CALLS; step += 1) {
-    const outcome = await run('openat', 'EMFILE', `6..${6 + step}+${step}`);
+    // The second call of the thread pool creates a value file.
+    const outcome = await run('openat', 'EMFILE', `2..${2 + step}+${step}`);
     t.like(outcome, { fatal: undefined, wrong: { length: 0 } }, outcome.injected.join('\n'));
-    stalls.push(...outcome.stalls);
+    injected.push(...outcome.injected);
   }
-  t.true(stalls.length >= REOPENING_CALLS);
+  for (const file of [/CURRENT/, /MANIFEST/, /undo/]) t.regex(injected.join('\n'), file);
 });
 
 for (const call of ['fdatasync', 'fsync'])
