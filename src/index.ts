@@ -167,6 +167,8 @@ export type { Membership } from './core/ring.js';
 export type { ZoneStatus } from './core/members/zone-survival.js';
 export type { Zones } from './core/placement/zones.js';
 export type { Grants } from './core/permissions.js';
+export type { NodeScrub, ScrubOptions } from './client/scrub.js';
+export type { DamageStats, ScrubStats, ScrubStep } from './core/live/damage-stats.js';
 export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport } from './ports/admin.js';
 
 type InternalOptions = CodecOption & AddressMappingOption;

@@ -25,6 +25,7 @@ export const COMMANDS: readonly ListedCommand[] = [
     ['inspect [options] <key>', "compare the replicas' copies of a key", () => import('./commands/inspect.js')],
     ['members [options]', 'show membership and rebalancing progress', () => import('./commands/members/members.js')],
     ['conflicts [options]', 'list acknowledged writes lost to conflicts', () => import('./commands/conflicts.js')],
+    ['scrub [options] [nodes...]', 'find and repair damaged records', () => import('./commands/scrub.js')],
   ]),
   ...group('Change a running cluster:', [
     ['add [options] [node]', 'add a node and rebalance keys onto it', () => import('./commands/members/add.js')],

@@ -22,6 +22,7 @@ import {
 } from './members.js';
 import type { SeedNode } from './nodes/node-pool.js';
 import { runPolicyChange } from './policy-change.js';
+import { runScrub, type NodeScrub, type ScrubOptions } from './scrub.js';
 
 const STATUS_TIMEOUT_MS = 2_000;
 /**
@@ -196,6 +197,16 @@ export class Admin {
       conflicts.push(conflict);
     }
     return { conflicts, more: false, missing: [...missing] };
+  }
+
+  /**
+   * Makes the nodes read all their data at full speed and repair damaged records from other replicas. Resolves when
+   * every scrub has ended. A node that is down or too old does not fail the call: check each result.
+   *
+   * @throws INVALID_ARGUMENT if a named node is not a member.
+   */
+  scrub(options: ScrubOptions = {}): Promise<readonly NodeScrub[]> {
+    return runScrub({ status: () => this.status(), callsTo: this.#callsTo.bind(this) }, options);
   }
 
   /** Returns the cluster's users and their permissions, as reported by one node. */

@@ -48,6 +48,8 @@ export interface NodeOptions {
   readonly transferLimits?: TransferLimits | undefined;
   /** The time between background scrubs. Default: no background scrub. */
   readonly scrubPeriodMs?: number | undefined;
+  /** Called when a scrub finds damage that hides ballots. The next process must recover the whole store. */
+  readonly onStoreDamage?: ((what: string) => void) | undefined;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */
   readonly counterfactualShare?: number | undefined;

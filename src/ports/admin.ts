@@ -1,4 +1,5 @@
 /** The server and client interfaces of the Admin service, independent of the transport. */
+import type { DamageStats, ScrubStats, ScrubStep } from '../core/live/damage-stats.js';
 import type { NodeStats, PeerStats, RepairStats, SpaceStats } from '../core/live/node-stats.js';
 import type { LiveWatcher } from '../core/live/watchers.js';
 import type { Grants } from '../core/permissions.js';
@@ -31,6 +32,8 @@ export interface AdminService {
   marks(request: MarkRequest, done: (report: MarkReport | Error) => void): void;
   /** Reads this node's copy of a key without contacting or repairing any replica. */
   inspect(key: string, done: (local: LocalCopy) => void): void;
+  /** Scrubs the node, and reports progress until `done` or `failed`. Returns a function that ends only the reports. */
+  scrub(report: (step: ScrubStep) => void): () => void;
   /** Requests a membership change. Calls `done` when it is accepted or refused, without waiting for the rebalance. */
   changeMembers(change: ConfigChange, done: (refused: RefusedChange | undefined) => void): void;
 }
@@ -70,6 +73,8 @@ export interface AdminCalls {
   records(keys: readonly string[], timeoutMs: number): Promise<RecordReport>;
   /** Changes a backup's marks on transaction slots. */
   marks(request: MarkRequest, timeoutMs: number): Promise<MarkReport>;
+  /** Resolves with the final step. The timeout restarts with each step, and does not stop the scrub. */
+  scrub(timeoutMs: number, onStep: (step: ScrubStep) => void): Promise<ScrubStep>;
   /** Resolves once the change is accepted, without waiting for the rebalance. */
   changeMembers(change: ConfigChange, timeoutMs: number): Promise<void>;
   users(timeoutMs: number): Promise<UserReport>;
@@ -149,6 +154,9 @@ export interface NodeReport extends ClusterVersions {
   readonly memoryBytes?: number | undefined;
   /** The node's free disk space. Absent on nodes before 0.4.0, and if the file system reports no size. */
   readonly disk?: SpaceStats | undefined;
+  /** Counts of damaged records since the node started. Nodes before 0.4.0 omit this and `scrub`. */
+  readonly damage?: DamageStats | undefined;
+  readonly scrub?: ScrubStats | undefined;
 }
 
 /** A progress report of a policy change. The final one has the phase `done` or `refused`. */

@@ -112,6 +112,25 @@ export interface Expiry {
 /** An error-first callback that is called exactly once. */
 export type Done<T> = (error: Error | null, result: T) => void;
 
+export interface FileCheck {
+  /** The amount that was read. */
+  readonly bytes: number;
+  /** Describes damage that may hide ballots. */
+  readonly damage?: string | undefined;
+  /** True if the file had been deleted or replaced while it was open, and its records have been written again. */
+  readonly wasRewritten?: boolean | undefined;
+}
+
+/** Checks a store's files for damage that a read of its records does not reveal. */
+export interface StoreFiles {
+  /** Returns the names of the files that are in use now. */
+  list(): readonly string[];
+  /** A listed file that is no longer in use passes the check. */
+  check(name: string, done: Done<FileCheck>): void;
+  /** Whether the error of a read means damage that hides ballots. Other errors may be temporary. */
+  isDamage(error: Error): boolean;
+}
+
 /**
  * Durable records of one node. Every implementation passes test/conformance/store.ts. A record whose content is lost is
  * returned with a damaged state (docs/protocol.md rule 28); damage that also hides a record's ballots is an error.
@@ -119,6 +138,8 @@ export type Done<T> = (error: Error | null, result: T) => void;
 export interface Store {
   /** True if opening the store showed that some of its records may be damaged. */
   readonly mayBeDamaged?: boolean | undefined;
+  /** Undefined if the store has no open files. */
+  readonly files?: StoreFiles | undefined;
   /** Undefined if the store cannot save a summary. */
   readonly summary?: SummaryStore | undefined;
   /** Reads one record per key, or undefined for a missing key. Sees every completed write. */

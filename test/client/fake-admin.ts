@@ -1,6 +1,7 @@
 /** An admin client that is connected to three fake nodes. */
 import { Admin } from '../../src/client/admin.js';
 import { FulcrumError } from '../../src/core/errors.js';
+import type { ScrubStep } from '../../src/core/live/damage-stats.js';
 import type { AdminCalls, ConflictPage, NodeReport, PolicyStep, ReportedConflict } from '../../src/ports/admin.js';
 import { FakeClock } from './fake-clock.js';
 
@@ -27,6 +28,7 @@ class FakeNode implements AdminCalls {
   nodes = NODES;
   ledger: readonly ReportedConflict[] = [];
   steps: readonly Partial<PolicyStep>[] = [];
+  scrubSteps: readonly ScrubStep[] = [];
   /** Returns the error for the nth change request (counted from 1), or undefined to apply the change. */
   refuses: (time: number) => FulcrumError | undefined = () => undefined;
   timesAsked = 0;
@@ -65,6 +67,12 @@ class FakeNode implements AdminCalls {
     const from = Number(after);
     const next = from + 2 < this.ledger.length ? String(from + 2) : '';
     return this.#unlessDown({ conflicts: this.ledger.slice(from, from + 2), next });
+  }
+
+  scrub(_timeoutMs: number, onStep: (step: ScrubStep) => void): Promise<ScrubStep> {
+    this.timesAsked += 1;
+    if (!this.down) for (const step of this.scrubSteps) onStep(step);
+    return this.#unlessDown(this.scrubSteps.at(-1)!);
   }
 
   marks(): ReturnType<AdminCalls['marks']> {

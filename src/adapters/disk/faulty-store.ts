@@ -28,6 +28,10 @@ export class FaultyStore implements LoggedStore {
     return this.real.position;
   }
 
+  get files(): Store['files'] {
+    return this.real.files;
+  }
+
   get mayBeDamaged(): Store['mayBeDamaged'] {
     return this.real.mayBeDamaged;
   }

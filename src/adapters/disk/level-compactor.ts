@@ -5,6 +5,7 @@
  */
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { closedFailure } from '../../core/errors.js';
 import type { StoreBatch } from '../../ports/store.js';
 import { BYTE_KEYS, type LevelDatabase } from './level-database.js';
 import { diskBytesOf, estimateGarbage, keyAfter, splitIntoRanges, type ByteRange } from './level-garbage.js';
@@ -67,6 +68,8 @@ export class LevelCompactor {
   readonly #deps: CompactorDeps;
   /** For each value file whose collection failed, the time of the next attempt. */
   readonly #retryAtMs = new Map<number, number>();
+  /** Requested collections. They run in the compactor's loop, because two collections must not overlap. */
+  readonly #requests: (() => Promise<void>)[] = [];
   readonly #stop = new AbortController();
   readonly #running: Promise<void>;
   /** Starts as true, because an earlier process may have left garbage. */
@@ -89,16 +92,25 @@ export class LevelCompactor {
     for (const { record } of records) if (record === null || record.state?.hasValue === false) this.#deletions += 1;
   }
 
+  /** Collects a value file soon, however little of it is garbage. */
+  rewrite(id: number): Promise<unknown> {
+    const { signal } = this.#stop;
+    const collect = (): Promise<unknown> => (signal.aborted ? Promise.reject(closedFailure()) : this.#collect(id));
+    if (signal.aborted) return collect();
+    return new Promise((resolve, reject) => this.#requests.push(() => collect().then(resolve, reject)));
+  }
+
   /** Resolves once the compactor no longer uses the database. */
   stop(): Promise<void> {
     this.#stop.abort();
-    return this.#running;
+    return this.#running.then(() => this.#runRequests());
   }
 
   async #run(): Promise<void> {
     const { listener, collector, periodMs = PERIOD_MS } = this.#deps;
     let [endedMs, overheadMs] = [0, 0];
     while (await this.#pause(periodMs)) {
+      await this.#runRequests();
       this.#hasChanged ||= this.#mode === 'full' && this.#passMode !== 'full';
       const restMs = Math.min(this.#restFactor * overheadMs, REST_PERIODS_PER_RANGE_MAX * periodMs * this.#ranges);
       for (const [id, atMs] of this.#retryAtMs) {
@@ -121,6 +133,14 @@ export class LevelCompactor {
       }
       endedMs = performance.now();
     }
+  }
+
+  async #runRequests(): Promise<void> {
+    for (const run of this.#requests.splice(0)) await run();
+  }
+
+  #collect(id: number): Promise<number> {
+    return this.#deps.collector.collect(id, (bytes) => this.#requireSpace(bytes + STEP_SPARE_BYTES));
   }
 
   get #mode(): Mode {
@@ -172,11 +192,11 @@ export class LevelCompactor {
 
   /** Reports a failure instead of throwing it, so that one damaged file does not keep all other garbage on disk. */
   async #collectFile(id: number, liveBytes: number): Promise<void> {
-    const { collector, listener } = this.#deps;
+    const { listener } = this.#deps;
     try {
       // The live size is an estimate, so each step is checked too.
       if (liveBytes > 0) await this.#requireSpace(liveBytes + this.#garbageBytesMin);
-      listener.compacted(await collector.collect(id, (bytes) => this.#requireSpace(bytes + STEP_SPARE_BYTES)));
+      listener.compacted(await this.#collect(id));
     } catch (error) {
       this.#stop.signal.throwIfAborted();
       this.#retryAtMs.set(id, performance.now() + RETRY_MS[this.#mode]);

@@ -42,6 +42,7 @@ import { decodeStoredRecord, viewRecord } from './record-codec.js';
 import { HeaderConversion } from './header-conversion.js';
 import { changesOf, metadataKey } from './level-changes.js';
 import { damagedRecord, isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
+import { LevelStoreFiles } from './store-files.js';
 import { ValueCollector } from './value-collector.js';
 import { pointerIn, recordAt, type ValuePointer } from './value-pointer.js';
 import { ValueFiles } from './value-files.js';
@@ -104,6 +105,7 @@ const NO_RECORDS: RecordPage = { entries: [], more: false };
 
 class LevelStore implements ProvisionalStore {
   mayBeDamaged = false;
+  files: Store['files'];
   readonly #opened: OpenedDatabase;
   readonly #options: LevelStoreOptions;
   readonly #database: LevelDatabase;
@@ -168,6 +170,8 @@ class LevelStore implements ProvisionalStore {
     if (compaction !== undefined) this.#headers.start(this.#mayStartHeaders, compaction);
     const sizes = { writeBufferBytes, tableBytes: this.#options.tableBytes ?? TABLE_BYTES };
     this.#compactor = compaction && new LevelCompactor({ ...compaction, ...sizes, database, folder, write, collector });
+    const rewrite = (id: number): Promise<unknown> => this.#compactor?.rewrite(id) ?? collector.collect(id);
+    this.files = new LevelStoreFiles({ folder, database, values, rewrite });
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {

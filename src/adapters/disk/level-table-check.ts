@@ -1,10 +1,11 @@
 /**
- * Verifies the block checksums of LevelDB's tables before the database opens, which the Node binding never does. Record
+ * Verifies the block checksums of LevelDB's tables, at startup and in a scrub. The Node binding never does. Record
  * checksums are not enough: a flipped bit in a key or index hides the record, so the node would vote with an older one
  * or none (docs/protocol.md rule 2). LevelDB's table/format.cc defines the format, which uses protobuf-style
  * varints.
  */
 import { join } from 'node:path';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import protobuf from 'protobufjs';
 import snappy from 'snappyjs';
 import { checksumAt, checksumOf } from './level-log-format.js';
@@ -17,6 +18,8 @@ const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** Block trailer: compression type (1 byte) and checksum (4). */
 export const TRAILER_BYTES = 5;
 export const SNAPPY = 1;
+/** How much a running node verifies in one event loop iteration. */
+const STEP_BYTES = 512 * 1024;
 
 /** Reads every live table in `folder` and throws if one is corrupt or missing. */
 export async function checkTables(
@@ -36,13 +39,28 @@ export async function checkTables(
 }
 
 function isIntact(table: Buffer): boolean {
+  for (const block of blocksOf(table)) if (block === undefined) return false;
+  return true;
+}
+
+/** Verifies a table without blocking the event loop for long. */
+export async function isIntactInSteps(table: Buffer): Promise<boolean> {
+  let bytes = 0;
+  for (const block of blocksOf(table)) {
+    if (block === undefined) return false;
+    if ((bytes += block.length) > STEP_BYTES) bytes = await nextIteration(0);
+  }
+  return true;
+}
+
+/** Yields each block, or undefined for a corrupt one. */
+function* blocksOf(table: Buffer): Generator<Buffer | undefined> {
   const footer = footerOf(table);
-  if (footer === undefined) return false;
   // The metaindex block (filters) and the data index block.
-  const indexes = [blockAt(table, footer), blockAt(table, footer)];
-  return indexes.every(
-    (index) => index !== undefined && blockHandlesIn(index).every((place) => blockAt(table, place) !== undefined),
-  );
+  for (const index of footer === undefined ? [undefined] : [blockAt(table, footer), blockAt(table, footer)]) {
+    yield index;
+    if (index !== undefined) for (const place of blockHandlesIn(index)) yield blockAt(table, place);
+  }
 }
 
 /** Returns a reader of the footer's two block handles, or undefined if the table does not end with a footer. */

@@ -39,6 +39,10 @@ export class ReopeningStore implements Store {
     this.#options = options;
   }
 
+  get files(): Store['files'] {
+    return this.#store?.files;
+  }
+
   get mayBeDamaged(): Store['mayBeDamaged'] {
     return this.#store?.mayBeDamaged;
   }

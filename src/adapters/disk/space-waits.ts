@@ -47,6 +47,9 @@ async function roomAfterFailure(space: FreeSpace, bytes: number, failures: numbe
 export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: string): Store {
   const noSpace = (): Error => writeFailure(folder, new Error(NO_SPACE));
   return {
+    get files() {
+      return store.files;
+    },
     get mayBeDamaged() {
       return store.mayBeDamaged;
     },

@@ -93,7 +93,8 @@ export class ValueCollector {
   async #empty(id: number, move: Move, requireSpace?: RequireSpace): Promise<number> {
     const { values, write, readsEnded } = this.deps;
     await this.#inQueue(() => values.seal(id));
-    const file = values.files.get(id)!;
+    const file = values.files.get(id);
+    if (file === undefined) return 0;
     let freed = file.bytes;
     const counted: Move = (key, entry, pointer) => {
       freed -= pointer.length;

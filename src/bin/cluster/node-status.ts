@@ -32,6 +32,8 @@ export interface ProcessStatus {
   /** The Admin service does not report `mended`. */
   readonly repair?: (Omit<NodeReadiness['repair'], 'mended'> & { readonly mended?: number }) | undefined;
   readonly disk?: NodeReadiness['disk'];
+  readonly damage?: NodeReadiness['damage'];
+  readonly scrub?: NodeReadiness['scrub'];
   readonly zones?: NodeReadiness['zones'];
   readonly transactions?: NodeReadiness['transactions'];
 }
@@ -79,6 +81,8 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
     policy,
     repair,
     disk: readiness.disk,
+    damage: readiness.damage,
+    scrub: readiness.scrub,
     zones,
     transactions,
   };

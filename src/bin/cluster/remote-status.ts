@@ -37,6 +37,8 @@ function statusOf({ id, address, report, problem }: NodeStatus, http = ''): Proc
     policy: { ...policyStatusFromReport(report), settlingProgress },
     repair: { hints, treesComplete, keysScanned, comparing: comparing || null, progress, conflicts },
     disk: report.disk,
+    damage: report.damage,
+    scrub: report.scrub,
     zones: members.zones && zoneStatuses(members, available),
     transactions: members.transactions || undefined,
   };

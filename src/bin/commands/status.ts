@@ -7,6 +7,7 @@ import { latestPolicyStatus } from '../cluster/cluster-report.js';
 import { locateCluster, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
 import { nodeStatus, type ClusterStatus, type ProcessStatus } from '../cluster/node-status.js';
 import { example, perform } from '../program.js';
+import { damageLines } from '../terminal/damage-lines.js';
 import { diskLines } from '../terminal/disk-lines.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output, Style } from '../terminal/output.js';
@@ -61,6 +62,7 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
     table(nodes, output.style),
     ...disagreementLines(agreement).map((line) => output.style.warning(line)),
     ...diskLines(nodes, output.style),
+    ...damageLines(nodes, output.style),
     ...zoneLines(zones, output.style),
     ...(transactions === 'enabled' || transactions === 'disabled' ? [TRANSACTION_LINES[transactions]] : []),
   );

@@ -3,9 +3,8 @@ import { removeRunFile, runningNode, writeRunFile } from '../../../cluster/proce
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
-import { readDamageMarker, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
+import { readDamageMarker, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
-import { CodecError } from '../../adapters/wire/codec-error.js';
 import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
 import type { WalStore } from '../../node/log/wal-store.js';
 import { GrpcLinks } from '../../adapters/grpc/grpc-links.js';
@@ -259,9 +258,9 @@ export class NodeAssembly {
   }
 
   #node({ store, links, memory, cluster, announce }: CreateNodeDeps): Node {
-    const { self, topology, log, onDataLoss, onRemoved, folder } = this.#options;
+    const { self, topology, log, onDataLoss, onRemoved } = this.#options;
     const onFatal = (error: Error): void => {
-      if (error instanceof CodecError) markDamaged(folder, error.message);
+      this.#disk.markIfDamage(error);
       this.#options.onFatal(error);
     };
     return new Node({
@@ -293,6 +292,7 @@ export class NodeAssembly {
         bytesPerSecond: topology.rebalanceBytesPerSecond,
       },
       scrubPeriodMs: SCRUB_PERIOD_MS,
+      onStoreDamage: (what) => this.#disk.markDamaged(what),
       counterfactualShare: topology.counterfactuals ?? COUNTERFACTUAL_SHARE,
     });
   }

@@ -1,4 +1,5 @@
 /** Fits a node's storage to its disk, and watches the disk's use and free space. */
+import { markDamaged } from '../../adapters/disk/data-folder.js';
 import { DiskMonitor } from '../../adapters/disk/disk-monitor.js';
 import { fileSizesFor } from '../../adapters/disk/file-sizes.js';
 import { FreeSpace, type MeasureSpace } from '../../adapters/disk/free-space.js';
@@ -6,6 +7,7 @@ import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
 import { openWhenSpace } from '../../adapters/disk/space-waits.js';
 import { defaultWriteBufferBytes, memoryScale } from '../../adapters/system/machine-memory.js';
 import { isFull } from '../../core/disk-space.js';
+import { CodecError } from '../../adapters/wire/codec-error.js';
 import type { WalStore } from '../../node/log/wal-store.js';
 import type { Log } from '../../ports/log.js';
 import type { NodeStoreOptions } from './node-store.js';
@@ -16,8 +18,8 @@ export class NodeDisk {
   readonly monitor: DiskMonitor;
 
   constructor(
-    folder: string,
-    log: Log,
+    private readonly folder: string,
+    private readonly log: Log,
     measure: MeasureSpace,
     private readonly startup: StartupReporter,
   ) {
@@ -57,6 +59,20 @@ export class NodeDisk {
       unflushedBytes: () => store.unflushedBytes,
       storedBytes: () => this.monitor.stats.storeBytes + this.monitor.stats.walBytes,
     });
+  }
+
+  /** Makes the next start recover the store, even if a compaction has hidden the damage from its checks by then. */
+  markDamaged(what: string): void {
+    try {
+      markDamaged(this.folder, what);
+    } catch (error) {
+      this.log.error({ error }, 'The damage could not be recorded, so a restart may miss it; use "fulcrum replace"');
+    }
+  }
+
+  /** Records the error that ends the process, if it means damage. */
+  markIfDamage(error: Error): void {
+    if (error instanceof CodecError) this.markDamaged(error.message);
   }
 
   stop(): Promise<void> {

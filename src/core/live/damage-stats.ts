@@ -16,20 +16,50 @@ export interface ScrubStats {
   readonly isRunning: boolean;
   /** The wall-clock time at which the last complete scrub ended; 0 if there was none. */
   readonly completedAtMs: number;
+  /** The time since then or, without a complete scrub, since the first one was scheduled. */
+  readonly ageMs: number;
+  /** Whether a scrub found damage that hides ballots, so that only a full recovery repairs it. */
+  readonly needsRecovery: boolean;
 }
 
-/** The progress of one scrub of one node. `done` and `failed` are final. */
-export interface ScrubStep {
-  readonly phase: 'reading' | 'done' | 'failed';
+export const FULL_RECOVERY_ADVICE =
+  'Restart this node while all others are ready; it then copies its data from them. With fewer than three replicas, ' +
+  'or several such nodes, take a backup first and see docs/recovery.md.';
+
+export interface ScrubCounts {
+  /** The files checked so far. They come before the records. */
+  readonly files: number;
+  readonly filesTotal: number;
+  /** Value files that another process had deleted or replaced, and whose records the node has written again. */
+  readonly rewrittenFiles: number;
   /** The records read so far, and the size of their content. */
   readonly records: number;
   readonly bytes: number;
-  /** An estimate of the node's number of records. */
-  readonly recordsTotal: number;
   readonly damaged: number;
   readonly repaired: number;
-  /** The first of the keys that could not be repaired. */
+}
+
+export const NO_SCRUB_COUNTS: ScrubCounts = {
+  files: 0,
+  filesTotal: 0,
+  rewrittenFiles: 0,
+  records: 0,
+  bytes: 0,
+  damaged: 0,
+  repaired: 0,
+};
+
+/** The progress of one scrub of one node. `done` and `failed` are final. */
+export interface ScrubStep extends ScrubCounts {
+  readonly phase: 'reading' | 'done' | 'failed';
+  /** An estimate of the node's number of records. */
+  readonly recordsTotal: number;
+  /** The node's damaged records that have not been repaired, including those that requests found. */
+  readonly left: number;
+  /** The first 100 keys that this scrub could not repair. Fulcrum's own reserved keys are not listed. */
   readonly unrepairedKeys: readonly string[];
+  /** Whether the scrub failed on damage that only a full recovery of the node repairs. */
+  readonly needsRecovery: boolean;
   /** Why the scrub failed; otherwise empty. */
   readonly reason: string;
 }

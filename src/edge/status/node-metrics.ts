@@ -5,6 +5,7 @@ import { LATENCY_BOUNDS_SECONDS, type LiveStats, type NodeStats, type PeerStats 
 import { POLICIES } from '../../core/policy.js';
 import type { HistogramFamily, HistogramSeries, Labels, MetricFamily, Sample } from '../../ports/metrics.js';
 import { counter, counters, gauge, gauges, sample, seconds } from '../metric-families.js';
+import { damageMetrics, scrubMetrics } from './damage-metrics.js';
 import { diskMetrics } from './disk-metrics.js';
 
 const STATES = ['alive', 'suspected', 'dead'] as const;
@@ -38,6 +39,8 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
       sample(stats.cacheMisses, { result: 'miss' }),
     ]),
     ...(stats.disk === undefined ? [] : diskMetrics(stats.disk)),
+    ...(stats.damage === undefined ? [] : damageMetrics(stats.damage)),
+    ...(stats.scrub === undefined ? [] : scrubMetrics(stats.scrub)),
     ...repairMetrics(stats),
     ...peerGauges(stats.peers),
     ...policyGauges(stats.policyState),

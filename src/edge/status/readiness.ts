@@ -23,6 +23,9 @@ export interface NodeReadiness extends NodeIdentity {
   readonly repair: RepairReadiness;
   /** Absent on nodes before 0.4.0, and if the file system reports no size. */
   readonly disk?: SpaceStats | undefined;
+  /** Both are absent on nodes before 0.4.0. */
+  readonly damage?: NodeStats['damage'];
+  readonly scrub?: NodeStats['scrub'];
 }
 
 /** Status of anti-entropy and hinted handoff. */
@@ -46,10 +49,11 @@ export interface NodeIdentity {
 /** Builds the readiness report. `refusals` maps each peer that rejects this node to its reason. */
 export function readinessOf(
   identity: NodeIdentity,
-  { ready, linksReason, memberStatus, members, peers, policyState, repair, disk }: NodeState & Pick<NodeStats, 'disk'>,
+  stats: NodeState & Pick<NodeStats, 'disk' | 'damage' | 'scrub'>,
   stopping: boolean,
   refusals: ReadonlyMap<string, string>,
 ): NodeReadiness {
+  const { ready, linksReason, memberStatus, members, peers, policyState, repair, disk, damage, scrub } = stats;
   const { treesComplete, keysScanned, comparing = null, progress, mended, conflictsKept: conflicts } = repair;
   const hints = Object.fromEntries(peers.filter((peer) => peer.hints > 0).map((peer) => [peer.id, peer.hints]));
   const available = peers.filter(({ reachable }) => reachable).map(({ id }) => id);
@@ -72,6 +76,7 @@ export function readinessOf(
     ...(members.layout.zones && { zones: zoneStatuses(members.layout, available) }),
     ...(members.transactions && { transactions: members.transactions }),
     ...(disk?.space && { disk: disk.space }),
+    ...(damage && { damage, scrub }),
     stand: policyState,
     repair: { hints, treesComplete, keysScanned, comparing, progress, mended, conflicts },
   };

@@ -101,6 +101,10 @@ export class WalStore implements LoggedStore {
     return this.#deps.log.unflushedBytes;
   }
 
+  get files(): Store['files'] {
+    return this.#deps.store.files;
+  }
+
   get mayBeDamaged(): boolean {
     return this.#deps.store.mayBeDamaged === true || this.#deps.pending.hasHadDamage;
   }

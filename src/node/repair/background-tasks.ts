@@ -53,6 +53,7 @@ interface BackgroundDeps {
   readonly calls: () => number;
   readonly transferLimits?: TransferLimits | undefined;
   readonly scrubPeriodMs?: number | undefined;
+  readonly onStoreDamage?: ((what: string) => void) | undefined;
   /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
   readonly onPolicyState: (policyState: PolicyState) => void;
   /** Called if the store cannot be read. */
@@ -102,7 +103,13 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
       antiEntropy,
       onPolicyState,
     });
-    const repair = new DamageRepair({ context, store, keyRepair, onFound: () => this.scrubber.damageFound() });
+    const repair = new DamageRepair({
+      context,
+      store,
+      keyRepair,
+      onFound: () => this.scrubber.damageFound(),
+      onRepaired: (key) => this.scrubber.repaired(key),
+    });
     this.damage = repair;
     const scrubber = new Scrubber({
       context,
@@ -110,6 +117,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
       repair,
       records: () => trees.records,
       periodMs: deps.scrubPeriodMs,
+      onStoreDamage: deps.onStoreDamage,
     });
     this.scrubber = scrubber;
     this.#tasks = [this.#sweeper, antiEntropy, hints, this.#ledger, this.#collector, this.policy, repair, scrubber];

@@ -19,6 +19,7 @@ interface DamageRepairDeps {
   readonly keyRepair: KeyRepair;
   /** Called with each damaged record that was not known before. */
   readonly onFound: () => void;
+  readonly onRepaired: (key: string) => void;
 }
 
 /** What the other replicas answered when they were asked for a copy. */
@@ -114,7 +115,9 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
   }
 
   #repaired(key: string): void {
-    if (this.#keys.delete(key)) this.#counts.repaired += 1;
+    if (!this.#keys.delete(key)) return;
+    this.#counts.repaired += 1;
+    this.deps.onRepaired(key);
   }
 
   #runPass(): void {

@@ -7,6 +7,8 @@ export interface ScrubState {
   /** Wall-clock times. */
   readonly dueAtMs: number;
   readonly completedAtMs: number;
+  /** When the first scrub was scheduled; 0 if unknown. */
+  readonly createdAtMs: number;
   /** The key after which an unfinished scrub continues; empty for the start. */
   readonly after: string;
   /** Whether the node had damaged records that it had not repaired. */
@@ -14,7 +16,7 @@ export interface ScrubState {
 }
 
 /** A scrub at once is the safe result if the entry cannot be read. */
-const UNKNOWN: ScrubState = { dueAtMs: 0, completedAtMs: 0, after: '', hasDamage: false };
+const UNKNOWN: ScrubState = { dueAtMs: 0, completedAtMs: 0, createdAtMs: 0, after: '', hasDamage: false };
 
 export function scrubStateEntry(state: ScrubState): MetadataChange {
   return { space: 'meta', name: NAME, bytes: new TextEncoder().encode(JSON.stringify(state)) };
@@ -30,7 +32,8 @@ export function loadScrubState(store: Store, done: (state: ScrubState | undefine
 function decoded(bytes: Uint8Array): ScrubState {
   try {
     const state = JSON.parse(new TextDecoder().decode(bytes)) as ScrubState;
-    return Number.isFinite(state.dueAtMs + state.completedAtMs) && typeof state.after === 'string' ? state : UNKNOWN;
+    const times = [state.dueAtMs, state.completedAtMs, state.createdAtMs];
+    return times.every(Number.isFinite) && typeof state.after === 'string' ? state : UNKNOWN;
   } catch {
     return UNKNOWN;
   }

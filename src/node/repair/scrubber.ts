@@ -1,85 +1,85 @@
 /**
- * Reads every stored record, so that damage is repaired before another replica loses the same key. A scheduled scrub
- * is rate limited, and continues after a restart.
+ * Schedules scrubs, so that damage is repaired before another replica loses the same key. A scheduled scrub is rate
+ * limited, and continues after a restart.
  */
-import type { ScrubStats, ScrubStep } from '../../core/live/damage-stats.js';
-import { isDamaged } from '../../core/register/damaged-record.js';
-import type { Store, StoreEntry } from '../../ports/store.js';
+import {
+  FULL_RECOVERY_ADVICE,
+  NO_SCRUB_COUNTS,
+  type ScrubStats,
+  type ScrubStep,
+} from '../../core/live/damage-stats.js';
+import type { Store } from '../../ports/store.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
-import { REPAIR_CONCURRENCY, type DamageRepair } from './damage-repair.js';
-import { forEachLimited } from './for-each-limited.js';
+import type { DamageRepair } from './damage-repair.js';
 import { PeriodicTask } from './periodic-task.js';
+import { ScrubPass, type ScrubFailure } from './scrub-pass.js';
 import { loadScrubState, scrubStateEntry, type ScrubState } from './scrub-state.js';
 
 interface ScrubberDeps {
   readonly context: CoordinatorContext;
   readonly store: Store;
-  readonly repair: DamageRepair;
+  readonly repair: Pick<DamageRepair, 'repair' | 'stats'>;
   /** Returns an estimate of the number of stored records. */
   readonly records: () => number;
-  /** The time between scheduled scrubs. Without it, the node schedules none and stores no scrub state. */
+  /** The time between scheduled scrubs. Without it, the node schedules none, stores nothing and draws no number. */
   readonly periodMs: number | undefined;
+  readonly onStoreDamage?: ((what: string) => void) | undefined;
 }
 
 type Report = (step: ScrubStep) => void;
 
-interface Pass {
-  /** Whether the pass ignores the rate limit. */
-  readonly isUrgent: boolean;
-  readonly reports: Report[];
-  readonly counts: { records: number; bytes: number; damaged: number; repaired: number };
-  readonly unrepairedKeys: string[];
-  savedMs: number;
-}
-
-const PAGE_RECORDS = 512;
-const BYTES_PER_MS_MAX = (8 * 1024 * 1024) / 1_000;
-/** A scheduled scrub pauses for at least this multiple of the time that each page took. */
-const PAUSE_FACTOR = 19;
 const SAVE_PERIOD_MS = 5 * 60_000;
 const CHECK_PERIOD_MS = 60_000;
 /** Damage is seldom alone, so finding some brings the next scrub forward to this long after the last one. */
 const AFTER_DAMAGE_MS = 3_600_000;
-const UNREPAIRED_KEYS_MAX = 100;
+/** A scrub that is due more than a period and this much from now was scheduled while the clock was wrong. */
+const CLOCK_ERROR_MS = 24 * 3_600_000;
 
 export class Scrubber extends PeriodicTask<ScrubberDeps> {
-  #state: ScrubState = { dueAtMs: Infinity, completedAtMs: 0, after: '', hasDamage: false };
+  #state: ScrubState = { dueAtMs: Infinity, completedAtMs: 0, createdAtMs: 0, after: '', hasDamage: false };
   #isLoaded = false;
-  #pass: Pass | undefined;
+  #savedMs = 0;
+  #pass: ScrubPass | undefined;
+  readonly #reports = new Set<Report>();
+  /** Set for good, because a compaction can copy the damage into a table with valid checksums. */
+  #storeDamage: ScrubFailure | undefined;
 
   stats(): ScrubStats {
-    return { isRunning: this.#pass !== undefined, completedAtMs: this.#state.completedAtMs };
+    const { completedAtMs, createdAtMs } = this.#state;
+    const sinceMs = completedAtMs || createdAtMs;
+    return {
+      isRunning: this.#pass !== undefined,
+      completedAtMs,
+      ageMs: sinceMs === 0 ? 0 : Math.max(0, this.#nowMs - sinceMs),
+      needsRecovery: this.#storeDamage !== undefined,
+    };
   }
 
   protected begin(): void {
-    const { store, periodMs, context, repair } = this.deps;
+    const { store, periodMs } = this.deps;
     if (store.mayBeDamaged === true) this.scrub(() => undefined);
     if (periodMs === undefined) return;
     loadScrubState(store, (stored) => {
-      if (this.isStopped) return;
-      this.#isLoaded = true;
-      // The random share keeps the nodes of a new cluster from scrubbing at the same time.
-      this.#state = stored ?? { ...this.#state, dueAtMs: this.#nowMs + (periodMs * (1 + context.random.unit())) / 2 };
-      if (stored === undefined) this.#save({});
-      // The keys that an earlier process could not repair are not stored, so only a scrub finds them again.
-      if (stored?.hasDamage === true) this.scrub(() => undefined);
-      if (repair.stats().left > 0) this.damageFound();
-      if (this.#pass === undefined) this.#check();
+      if (!this.isStopped) this.#loaded(stored, periodMs);
     });
   }
 
   override stop(): void {
+    if (this.#pass?.isUrgent === false) this.#save({ after: this.#pass.after });
     super.stop();
-    if (this.#pass !== undefined) this.#end(this.#pass, 'failed', 'the node is stopping');
+    if (this.#pass !== undefined) this.#end({ reason: 'the node is stopping' });
   }
 
-  /** Scrubs the whole store at full speed. A caller joins such a scrub if one is running. */
-  scrub(report: Report): void {
-    if (this.#pass?.isUrgent === true) return void this.#pass.reports.push(report);
-    const pass = this.#newPass(true, [report]);
-    if (this.isStopped) return this.#end(pass, 'failed', 'the node is starting, recovering or stopping');
-    this.cancelNext();
-    this.#readPage(pass, '');
+  /**
+   * Scrubs the whole store at full speed. A caller joins such a scrub if one is running. Returns a function that ends
+   * the reports, but not the scrub.
+   */
+  scrub(report: Report): () => void {
+    this.#reports.add(report);
+    const refusal = this.isStopped ? { reason: 'the node is starting, recovering or stopping' } : this.#storeDamage;
+    if (refusal !== undefined) this.#report(undefined, 'failed', refusal.reason);
+    else if (this.#pass?.isUrgent !== true) this.#startPass(true, '');
+    return () => void this.#reports.delete(report);
   }
 
   damageFound(): void {
@@ -88,89 +88,107 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     if (!hasDamage || soonMs < dueAtMs) this.#save({ hasDamage: true, dueAtMs: soonMs });
   }
 
+  repaired(key: string): void {
+    this.#pass?.repairedMeanwhile.add(key);
+  }
+
   get #nowMs(): number {
     return Math.floor(this.deps.context.clock.physicalMicros() / 1_000);
   }
 
-  #newPass(isUrgent: boolean, reports: Report[]): Pass {
-    const counts = { records: 0, bytes: 0, damaged: 0, repaired: 0 };
-    const savedMs = this.deps.context.clock.monotonicMs();
-    return (this.#pass = { isUrgent, reports, counts, unrepairedKeys: [], savedMs });
+  #loaded(stored: ScrubState | undefined, periodMs: number): void {
+    const { context, repair } = this.deps;
+    const hasScrubbed = this.#state.completedAtMs > 0;
+    if (!hasScrubbed)
+      // The random share keeps the nodes of a new cluster from scrubbing at the same time.
+      this.#state = stored ?? { ...this.#state, dueAtMs: this.#nowMs + (periodMs * (1 + context.random.unit())) / 2 };
+    this.#isLoaded = true;
+    if (this.#state.createdAtMs === 0) this.#save({ createdAtMs: this.#nowMs });
+    // The keys that an earlier process could not repair are not stored, so only a scrub finds them again.
+    if (stored?.hasDamage === true && !hasScrubbed) this.scrub(() => undefined);
+    if (repair.stats().left > 0) this.damageFound();
+    if (this.#pass === undefined) this.#check();
   }
 
   #check(): void {
     const { periodMs, repair } = this.deps;
-    if (periodMs === undefined || !this.#isLoaded) return;
+    if (periodMs === undefined || !this.#isLoaded || this.#storeDamage !== undefined) return;
     const { dueAtMs, after, hasDamage } = this.#state;
-    // A time beyond one period was stored while the clock was wrong.
-    if (this.#nowMs >= dueAtMs || dueAtMs > this.#nowMs + 2 * periodMs)
-      return this.#readPage(this.#newPass(false, []), after);
+    const waitMs = dueAtMs - this.#nowMs;
+    if (waitMs <= 0 || waitMs > periodMs + CLOCK_ERROR_MS) return this.#startPass(false, after);
     if (hasDamage && repair.stats().left === 0) this.#save({ hasDamage: false });
-    this.later(Math.min(CHECK_PERIOD_MS, dueAtMs - this.#nowMs), () => this.#check());
+    this.later(Math.min(CHECK_PERIOD_MS, waitMs), () => this.#check());
   }
 
-  #readPage(pass: Pass, after: string): void {
-    const { store, context } = this.deps;
-    const startedMs = context.clock.monotonicMs();
-    store.scan(after, PAGE_RECORDS, (error, { entries, more }) => {
-      if (pass !== this.#pass) return;
-      if (error !== null) return this.#end(pass, 'failed', error.message);
-      const tookMs = context.clock.monotonicMs() - startedMs;
-      const bytes = entries.reduce((sum, { key, record }) => sum + key.length + (record.state?.size ?? 0), 0);
-      pass.counts.records += entries.length;
-      pass.counts.bytes += bytes;
-      this.#repair(pass, entries, () => {
-        if (pass !== this.#pass) return;
-        if (!more) return this.#end(pass, 'done', '');
-        const last = entries.at(-1)!.key;
-        this.#report(pass, 'reading', '');
-        this.#saveProgress(pass, last);
-        const pauseMs = pass.isUrgent ? 0 : Math.max(bytes / BYTES_PER_MS_MAX, PAUSE_FACTOR * tookMs);
-        this.later(pauseMs, () => this.#readPage(pass, last));
-      });
-    });
+  #startPass(isUrgent: boolean, after: string): void {
+    const { context, store, repair } = this.deps;
+    const { clock, log } = context;
+    this.cancelNext();
+    this.#pass?.cancel();
+    this.#savedMs = clock.monotonicMs();
+    const onProgress = (): void => this.#progressed();
+    const onEnd = (failure?: ScrubFailure): void => this.#end(failure);
+    this.#pass = new ScrubPass({ clock, log, store, repair, isUrgent, after, onProgress, onEnd });
+    this.#pass.start();
   }
 
-  #repair({ counts, unrepairedKeys }: Pass, entries: readonly StoreEntry[], done: () => void): void {
-    const damaged = entries.filter(({ record }) => isDamaged(record));
-    counts.damaged += damaged.length;
-    const repair = ({ key }: StoreEntry, next: () => void): void =>
-      this.deps.repair.repair(key, (isRepaired) => {
-        if (isRepaired) counts.repaired += 1;
-        else if (unrepairedKeys.length < UNREPAIRED_KEYS_MAX) unrepairedKeys.push(key);
-        next();
-      });
-    forEachLimited(damaged, REPAIR_CONCURRENCY, repair, done);
-  }
-
-  #saveProgress(pass: Pass, after: string): void {
+  #progressed(): void {
+    const pass = this.#pass!;
     const nowMs = this.deps.context.clock.monotonicMs();
-    if (pass.isUrgent || nowMs < pass.savedMs + SAVE_PERIOD_MS) return;
-    pass.savedMs = nowMs;
-    this.#save({ after });
+    if (!pass.isUrgent && nowMs >= this.#savedMs + SAVE_PERIOD_MS) {
+      this.#savedMs = nowMs;
+      this.#save({ after: pass.after });
+    }
+    this.#report(pass, 'reading', '');
   }
 
-  #end(pass: Pass, phase: 'done' | 'failed', reason: string): void {
-    const { context, repair, periodMs = Infinity } = this.deps;
+  #end(failure: ScrubFailure | undefined): void {
+    const pass = this.#pass!;
+    pass.cancel();
     this.#pass = undefined;
     if (!this.isStopped) {
-      const { damaged, repaired } = pass.counts;
-      const { left } = repair.stats();
-      // Keys beyond those that the repair tracks are retried only by a scrub.
-      const waitMs = phase === 'failed' || damaged - repaired > left ? Math.min(periodMs, AFTER_DAMAGE_MS) : periodMs;
-      const completedAtMs = phase === 'done' ? this.#nowMs : this.#state.completedAtMs;
-      this.#save({ dueAtMs: this.#nowMs + waitMs, completedAtMs, after: '', hasDamage: left > 0 });
-      if (phase === 'done') context.log.info({ ...pass.counts }, 'The scrub has ended');
-      else context.log.error({ ...pass.counts, reason }, 'The scrub could not read the store');
+      if (failure === undefined) this.#completed(pass);
+      else this.#failed(pass, failure);
       this.#check();
     }
-    this.#report(pass, phase, reason);
+    this.#report(pass, failure === undefined ? 'done' : 'failed', failure?.reason ?? '');
   }
 
-  #report({ reports, counts, unrepairedKeys }: Pass, phase: ScrubStep['phase'], reason: string): void {
-    const recordsTotal = phase === 'done' ? counts.records : Math.max(counts.records, this.deps.records());
-    for (const report of reports)
-      report({ phase, ...counts, recordsTotal, unrepairedKeys: [...unrepairedKeys], reason });
+  #completed({ counts }: ScrubPass): void {
+    const { context, repair, periodMs = Infinity } = this.deps;
+    const { left } = repair.stats();
+    // Keys beyond those that the repair tracks are retried only by a scrub.
+    const waitMs = counts.damaged - counts.repaired > left ? Math.min(periodMs, AFTER_DAMAGE_MS) : periodMs;
+    this.#save({ dueAtMs: this.#nowMs + waitMs, completedAtMs: this.#nowMs, after: '', hasDamage: left > 0 });
+    context.log.info({ ...counts }, 'The scrub has ended');
+  }
+
+  #failed({ counts, after }: ScrubPass, failure: ScrubFailure): void {
+    const { context, onStoreDamage, periodMs = Infinity } = this.deps;
+    const { reason, storeDamage } = failure;
+    this.#save({ dueAtMs: this.#nowMs + Math.min(periodMs, AFTER_DAMAGE_MS), after });
+    if (storeDamage === undefined)
+      return context.log.error({ ...counts, reason }, 'The scrub could not read the store; it continues in an hour');
+    this.#storeDamage = failure;
+    context.log.error({ reason: storeDamage }, `The store needs a full recovery. ${FULL_RECOVERY_ADVICE}`);
+    onStoreDamage?.(storeDamage);
+  }
+
+  #report(pass: ScrubPass | undefined, phase: ScrubStep['phase'], reason: string): void {
+    const reports = [...this.#reports];
+    if (phase !== 'reading') this.#reports.clear();
+    if (reports.length === 0) return;
+    const counts = pass?.counts ?? NO_SCRUB_COUNTS;
+    const step: ScrubStep = {
+      phase,
+      ...counts,
+      recordsTotal: phase === 'done' ? counts.records : Math.max(counts.records, this.deps.records()),
+      left: Math.max(counts.damaged - counts.repaired, this.deps.repair.stats().left),
+      unrepairedKeys: [...(pass?.unrepairedKeys ?? [])],
+      needsRecovery: this.#storeDamage !== undefined,
+      reason,
+    };
+    for (const report of reports) report(step);
   }
 
   #save(changes: Partial<ScrubState>): void {

@@ -39,6 +39,7 @@ const DENIED = [
       'top',
       'members',
       'conflicts',
+      'scrub',
       'policy',
       'zones',
       'replicas 1',
@@ -65,7 +66,14 @@ test.serial('status reports the same through a connection string as through the 
     const { code, out } = await run(t, env, 'status', '--json');
     t.is(code, 0, out);
     const { nodes, ...rest } = JSON.parse(out) as { nodes: ProcessStatus[] };
-    return { ...rest, file: null, nodes: nodes.map((node) => ({ ...node, pid: null, repair: node.repair?.hints })) };
+    const steady = ({ repair, scrub, disk, ...node }: ProcessStatus): object => ({
+      ...node,
+      pid: null,
+      repair: repair?.hints,
+      scrub: { ...scrub, ageMs: typeof scrub?.ageMs },
+      disk: { ...disk, freeBytes: typeof disk?.freeBytes },
+    });
+    return { ...rest, file: null, nodes: nodes.map(steady) };
   };
   t.deepEqual(await status({ FULCRUM_URL: urls.admin }), await status({ FULCRUM_CLUSTER: cluster.file }));
 });

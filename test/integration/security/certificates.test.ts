@@ -1,6 +1,6 @@
 /** Creating certificates with `fulcrum certs` and renewing them under load. */
 import { X509Certificate } from 'node:crypto';
-import { readFile, stat, writeFile } from 'node:fs/promises';
+import { copyFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
@@ -33,6 +33,9 @@ test('fulcrum certs creates all certificates of a cluster and renews them withou
   t.teardown(() => cluster.stop());
   const status = await run('status', '--cluster', cluster.file);
   t.regex(status.err, /warning The certificate .*n1\.pem expires in \d days: renew it with `npx fulcrum certs renew`/);
+  // A copy of the cluster file has neither the data folders nor the secret beside it, as on another machine.
+  await copyFile(cluster.file, join(folder, 'remote.json'));
+  t.regex((await run('scrub', '--cluster', 'remote.json')).out, /No damage was found/);
 
   const db = await cluster.connect({ timeoutMs: 30_000 });
   const load = { isOver: false };

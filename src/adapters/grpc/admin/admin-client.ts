@@ -1,6 +1,7 @@
 /** A gRPC client for one node's Admin service (proto/admin.proto). */
 import { status } from '@grpc/grpc-js';
 import { FulcrumError, permanentRefusal } from '../../../core/errors.js';
+import type { ScrubStep } from '../../../core/live/damage-stats.js';
 import type { ConfigChange } from '../../../core/members/rebalance-plan.js';
 import type { Policy } from '../../../core/policy.js';
 import type { ValueEncoding } from '../../../core/register/state.js';
@@ -91,6 +92,10 @@ export class AdminClient implements AdminCalls {
     return { ...placement, copy: { ...rest, value, valueBytes: bytes.length } };
   }
 
+  scrub(timeoutMs: number, onStep: (step: ScrubStep) => void): Promise<ScrubStep> {
+    return this.#ask('Scrub', {}, timeoutMs, onStep);
+  }
+
   async changeMembers(change: ConfigChange, timeoutMs: number): Promise<void> {
     const { kind, ...rest } = change;
     await this.#ask('ChangeMembers', { action: kind.toUpperCase().replace('-', '_'), ...rest }, timeoutMs);
@@ -119,10 +124,11 @@ export class AdminClient implements AdminCalls {
         throw permanentRefusal('UNAVAILABLE', `The connection to ${this.#address} is closed. Nothing was sent.`);
       let last: T | undefined;
       try {
-        await this.#connection.call(path, requestSerialize(request), timeoutMs, (message) => {
+        const received = (message: Buffer): void => {
           last = responseDeserialize(message) as T;
           onStep?.(last);
-        });
+        };
+        await this.#connection.call(path, requestSerialize(request), timeoutMs, received, method === 'Scrub');
         if (last === undefined) throw method === 'ChangePolicy' ? this.#unanswered() : new Error('no reply was sent');
         return last;
       } catch (error) {
@@ -180,6 +186,7 @@ type Method =
   | 'Records'
   | 'Marks'
   | 'Inspect'
+  | 'Scrub'
   | 'ChangeMembers'
   | 'Users'
   | 'ChangeUser';

@@ -36,9 +36,16 @@ export class AdminConnection {
 
   /**
    * Resolves when the call ends with OK. The timeout restarts while any slow reply is arriving on the connection,
-   * because this call's reply is either that one or queued behind it.
+   * because this call's reply is either that one or queued behind it. With `isIdleTimeout`, it also restarts after
+   * each reply.
    */
-  call(path: string, request: Buffer, timeoutMs: number, received: (message: Buffer) => void): Promise<void> {
+  call(
+    path: string,
+    request: Buffer,
+    timeoutMs: number,
+    received: (message: Buffer) => void,
+    isIdleTimeout = false,
+  ): Promise<void> {
     return new Promise((resolve, reject) => {
       const session = this.#connect();
       let timer: Timer | undefined;
@@ -64,7 +71,9 @@ export class AdminConnection {
       const stream = session.open(path, WIRE_VERSION_MAX, {
         received: (message) => {
           try {
-            if (this.#calls.has(call)) received(message);
+            if (!this.#calls.has(call)) return;
+            if (isIdleTimeout) call.restartTimer();
+            received(message);
           } catch (error) {
             call.end(error);
           }

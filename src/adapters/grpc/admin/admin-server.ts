@@ -13,6 +13,7 @@ import { encodeRecord } from '../../disk/record-codec.js';
 import type { ClusterVersions } from '../../../core/wire-version.js';
 import { refusal } from '../grpc-errors.js';
 import { changeMembersHandler } from './member-server.js';
+import { scrubHandler } from './scrub-server.js';
 import { markRequestProblem, type MarkRequest } from '../../../core/transaction/mark-change.js';
 
 const CONFLICTS_DEFAULT = 100;
@@ -51,6 +52,7 @@ export function adminHandlers({ admin, live, hello, versions }: AdminHandlerDeps
     Records: recordsHandler(admin, hello) as UntypedHandleCall,
     Marks: marksHandler(admin) as UntypedHandleCall,
     ChangeMembers: changeMembersHandler(admin) as UntypedHandleCall,
+    Scrub: scrubHandler(admin) as UntypedHandleCall,
     Watch: watchHandler(live) as UntypedHandleCall,
   };
 }
@@ -142,6 +144,8 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
     keys: stats.keys,
     diskBytes: stats.disk && stats.disk.storeBytes + stats.disk.walBytes,
     disk: stats.disk?.space,
+    damage: stats.damage,
+    scrub: stats.scrub,
     memoryBytes: memoryUsage.rss(),
     peers,
     repair,

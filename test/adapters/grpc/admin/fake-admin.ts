@@ -1,4 +1,5 @@
 import type { Conflict } from '../../../../src/core/repair/conflict-ledger.js';
+import type { ScrubStep } from '../../../../src/core/live/damage-stats.js';
 import type { ConfigChange } from '../../../../src/core/members/rebalance-plan.js';
 import { NO_BALLOT } from '../../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../../src/core/register/register.js';
@@ -23,6 +24,8 @@ export class FakeAdmin implements AdminService {
   /** The steps that `changePolicy` reports. */
   policySteps: readonly PolicyStep[] = [];
   ledger: readonly Conflict[] = [];
+  /** The callers that wait for the steps of a scrub. */
+  readonly scrubReports = new Set<(step: ScrubStep) => void>();
   readonly asked: ConfigChange[] = [];
 
   stats(): NodeStats {
@@ -43,6 +46,11 @@ export class FakeAdmin implements AdminService {
   changeMembers(change: ConfigChange, done: (refused: RefusedChange | undefined) => void): void {
     this.asked.push(change);
     done('node' in change ? REFUSED[change.node] : undefined);
+  }
+
+  scrub(report: (step: ScrubStep) => void): () => void {
+    this.scrubReports.add(report);
+    return () => void this.scrubReports.delete(report);
   }
 
   inspect(...[, done]: Parameters<AdminService['inspect']>): void {

@@ -1,0 +1,225 @@
+/** Damages the store files of real nodes. The serial tests share one cluster, and each leaves it intact. */
+import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { readBackup } from '../../../src/adapters/backup/backup-files.js';
+import { filesIn } from '../../../src/adapters/backup/backup-folder.js';
+import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
+import type { Client, DamageStats, FulcrumError, Level } from '../../../src/index.js';
+import { Seeded } from '../../chaos/support/seeded.js';
+import { until } from '../../until.js';
+import { cliIn } from '../cli/run-cli.js';
+import * as disk from './value-damage.js';
+
+type Entries = readonly ReadonlyMap<string, disk.StoredEntry>[];
+
+const FLIPS = 100;
+const LEVELS = ['ONE', 'QUORUM', 'ALL'] as const;
+const keysOf = (prefix: string, count: number): string[] =>
+  Array.from({ length: count }, (_, index) => `${prefix}/${String(index).padStart(3, '0')}`);
+/** Each group first meets its damage in another way. No call touches `idle` before the scrub has ended. */
+const GROUPS = ['get', 'put', 'update', ...LEVELS, 'idle'] as const;
+const KEYS = GROUPS.flatMap((group) => keysOf(group, 150));
+const BACKUP_KEYS = keysOf('backup', 60);
+
+const root = mkdtempSync(join(tmpdir(), 'fulcrum-damaged-records-'));
+const random = new Seeded(1);
+const expected = new Map([...KEYS, ...BACKUP_KEYS].map((key) => [key, disk.valueOf(key)]));
+let cluster: LocalCluster;
+/** A cluster with one replica. It starts early, because the first value file takes ten seconds to appear. */
+let single: LocalCluster;
+const LOST_KEYS = ['deleted', 'replaced\u001b[2J'];
+
+test.before(async (t) => {
+  t.timeout(280_000);
+  cluster = await startCluster({ folder: join(root, 'three') });
+  single = await startCluster({ nodes: 1, folder: join(root, 'one') });
+  await Promise.all([disk.fill(cluster, [...expected.keys()]), disk.fill(single, [...LOST_KEYS, 'intact'])]);
+});
+
+test.after.always(async () => {
+  await Promise.all([cluster.stop(), single.stop()]);
+  rmSync(root, { recursive: true, force: true });
+});
+
+const fulcrum = (of: LocalCluster, ...args: string[]) => cliIn(root)(...args, '--cluster', of.file);
+const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
+
+/** Applies `damage` while all nodes are stopped, so that no cache hides it. */
+async function restartAfter(t: ExecutionContext, damage: (entries: Entries) => void): Promise<void> {
+  t.timeout(280_000);
+  const { nodes } = cluster;
+  await cluster.stop();
+  damage(await Promise.all(nodes.map(disk.entriesOf)));
+  cluster = await startCluster({ folder: join(root, 'three') });
+}
+
+/** Flips a bit in `count` of the keys on each node, and never in one key on two nodes. */
+function flipBits(entries: Entries, keys: readonly string[], count: number): void {
+  const unharmed = [...keys];
+  for (const stored of entries)
+    for (let flips = 0; flips < count; flips += 1)
+      disk.flipBit(stored.get(unharmed.splice(random.below(unharmed.length), 1)[0]!)!, random);
+}
+
+async function damageStats(): Promise<DamageStats[]> {
+  return (await (await cluster.admin()).status()).map(({ report }) => report?.damage).filter((one) => one != null);
+}
+
+async function checkScan(t: ExecutionContext, client: Client, prefix: string, level: Level): Promise<void> {
+  const seen: string[] = [];
+  for await (const { key, value } of client.scan<Uint8Array>({ prefix, level }))
+    seen.push(expected.get(key)?.equals(value) === true ? key : `wrong value of ${key}`);
+  t.deepEqual(seen, [...expected.keys()].filter((key) => key.startsWith(prefix)).sort());
+}
+
+/** One call on each key of the groups other than `idle`. Any failure rejects. */
+async function useKeys(t: ExecutionContext, client: Client, generation: number): Promise<void> {
+  const check = (key: string, value: unknown): void => void t.true(expected.get(key)!.equals(value as Uint8Array), key);
+  const gets = async (): Promise<void> => {
+    for (const [at, key] of keysOf('get', 150).entries())
+      check(key, (await client.get(key, { level: LEVELS[(at + generation) % 3]! })).value);
+  };
+  const puts = async (): Promise<void> => {
+    for (const [at, key] of keysOf('put', 150).entries()) {
+      await client.put(key, disk.valueOf(key, generation), { level: LEVELS[at % 3]! });
+      expected.set(key, disk.valueOf(key, generation));
+    }
+  };
+  const updates = async (): Promise<void> => {
+    for (const key of keysOf('update', 150)) {
+      await client.update(key, (value) => (check(key, value), disk.valueOf(key, generation)));
+      expected.set(key, disk.valueOf(key, generation));
+    }
+  };
+  await Promise.all([gets(), puts(), updates(), ...LEVELS.map((level) => checkScan(t, client, `${level}/`, level))]);
+}
+
+async function checkIntact(t: ExecutionContext): Promise<void> {
+  const clean = { problem: undefined, step: { phase: 'done', damaged: 0, left: 0, rewrittenFiles: 0 } };
+  t.like(await (await cluster.admin()).scrub(), [clean, clean, clean]);
+  await checkScan(t, await cluster.connect(disk.PATIENT), '', 'ALL');
+}
+
+test.serial('with 100 flipped bits on each node, every call succeeds and a second scrub is clean', async (t) => {
+  await restartAfter(t, (entries) => flipBits(entries, KEYS, FLIPS));
+  const client = await cluster.connect(disk.PATIENT);
+  await useKeys(t, client, 1);
+  const foundByCalls = sum((await damageStats()).map(({ found }) => found));
+  const [scrub] = await Promise.all([fulcrum(cluster, 'scrub'), useKeys(t, client, 2)]);
+  t.is(scrub.code, 0, scrub.out + scrub.err);
+  await checkIntact(t);
+  t.false(cluster.nodes.some(disk.wasMovedAside));
+
+  const stats = await damageStats();
+  const fetchedBytes = sum(stats.map((one) => one.fetchedBytes));
+  const transferred = (await (await cluster.admin()).status()).map(({ report }) => report!.repair.pulled);
+  t.log(JSON.stringify({ stats, foundByCalls }));
+  t.true(foundByCalls > FLIPS / 2, 'the calls have met the damage');
+  // A write can replace a damaged record before anything has read it, and a call and the scrub can both count one.
+  for (const { found, ...rest } of stats) {
+    t.true(found > FLIPS / 2 && found <= 2 * FLIPS, `found ${found}`);
+    t.like(rest, { repaired: found, reverted: 0, left: 0 });
+  }
+  // Both other replicas send their copy, which includes the record's header and its recent operations.
+  t.true(fetchedBytes > 0 && fetchedBytes < 3 * FLIPS * 2 * (1.25 * disk.VALUE_BYTES), `fetched ${fetchedBytes}`);
+  t.true(sum(transferred) < 3 * FLIPS, 'no node has copied whole ranges');
+  const metrics = await (await fetch(`http://${cluster.nodes[0]!.http}/metrics`)).text();
+  t.regex(metrics, new RegExp(`^fulcrum_damaged_records_repaired_total ${stats[0]!.repaired}$`, 'm'));
+  t.regex(metrics, /^fulcrum_scrub_completed_timestamp_seconds \d{10}/m);
+});
+
+test.serial('a backup of nodes with unknown damage has every value', async (t) => {
+  await restartAfter(t, (entries) => flipBits(entries, BACKUP_KEYS, BACKUP_KEYS.length / 3));
+  const { code, err } = await fulcrum(cluster, 'backup', 'saved');
+  t.is(code, 0, err);
+  const saved = new Map<string, Buffer>();
+  const { problems } = await readBackup(filesIn(join(root, 'saved')), async (part) => {
+    for (const { key, record } of part) saved.set(key, Buffer.from(decodeRecord(record).state!.value!));
+  });
+  t.deepEqual([problems, [...expected].filter(([key, value]) => saved.get(key)?.equals(value) !== true)], [[], []]);
+  t.true(sum((await damageStats()).map(({ found }) => found)) > 0, 'the backup met the damage');
+  await (await cluster.admin()).scrub();
+  await checkIntact(t);
+});
+
+test.serial('nodes repair a missing and a truncated value file without any command', async (t) => {
+  await restartAfter(t, ([first, second]) => {
+    rmSync(first!.get('idle/000')!.file);
+    const { file, offset } = second!.get('idle/075')!;
+    truncateSync(file, offset + 100);
+  });
+  const stats = await until(async () => {
+    const reports = (await (await cluster.admin()).status()).slice(0, 2).map(({ report }) => report);
+    const isDone = reports.every(
+      (one) => one?.scrub?.isRunning === false && one.damage!.found > 0 && !one.damage!.left,
+    );
+    return isDone && reports.map((one) => one!.damage!);
+  });
+  t.log(JSON.stringify(stats));
+  await checkIntact(t);
+  t.false(cluster.nodes.some(disk.wasMovedAside));
+});
+
+test.serial('a scrub rewrites value files that were deleted under a running node', async (t) => {
+  t.timeout(280_000);
+  for (const file of disk.storeFiles(cluster.nodes[2]!, '.val')) rmSync(file);
+  const { code, out } = await fulcrum(cluster, 'scrub', 'n3');
+  t.is(code, 0, out);
+  t.regex(out, /n3: value files that another process had deleted or replaced were written again/);
+  t.true(disk.storeFiles(cluster.nodes[2]!, '.val').length > 0);
+  await checkIntact(t);
+});
+
+test.serial('a scrub reports a damaged table, and a restart recovers that node', async (t) => {
+  t.timeout(280_000);
+  const file = disk.storeFiles(cluster.nodes[1]!, '.ldb').at(-1)!;
+  // Nothing reads a table's footer again once it is open, so only the scrub can meet this damage.
+  disk.flipBit({ file, offset: statSync(file).size - 8, length: 8 }, random);
+  const { code, out } = await fulcrum(cluster, 'scrub');
+  t.is(code, 1, out);
+  t.regex(out, /n2 needs a full recovery: \d+\.ldb does not match its checksums\. Restart this node/);
+  t.regex((await fulcrum(cluster, 'status')).out, /n2 needs a full recovery/);
+  t.regex(await (await fetch(`http://${cluster.nodes[1]!.http}/metrics`)).text(), /^fulcrum_store_damaged 1$/m);
+  t.regex(readFileSync(join(cluster.nodes[1]!.folder, 'damaged.txt'), 'utf8'), /does not match its checksums/);
+  await cluster.kill('n2');
+  const down = await fulcrum(cluster, 'scrub', '--json');
+  t.is(down.code, 3);
+  t.like(JSON.parse(down.out), { result: 'incomplete', nodes: [{ result: 'intact' }, { result: 'incomplete' }] });
+  await cluster.restart('n2');
+  t.deepEqual(cluster.nodes.map(disk.wasMovedAside), [false, true, false]);
+  await checkIntact(t);
+});
+
+test.serial('with one replica only the damaged keys fail, until a put or a delete at ONE replaces them', async (t) => {
+  t.timeout(280_000);
+  const [node] = single.nodes;
+  await single.stop();
+  const stored = await disk.entriesOf(node!);
+  for (const key of LOST_KEYS) disk.flipBit(stored.get(key)!, random);
+  single = await startCluster({ folder: join(root, 'one') });
+  const client = await single.connect({ timeoutMs: 2_000 });
+  const patient = await single.connect(disk.PATIENT);
+  t.true(disk.valueOf('intact').equals((await patient.get<Uint8Array>('intact')).value!));
+  const refusal = await until(() =>
+    client.get('deleted').then(
+      () => t.fail('the damaged key was read'),
+      (error: unknown) => (error as FulcrumError).code !== 'TIMEOUT' && (error as FulcrumError),
+    ),
+  );
+  t.like(refusal, { code: 'UNAVAILABLE', definite: true });
+  t.regex(refusal.message, /the stored value of this key is damaged/);
+
+  const { code, out } = await fulcrum(single, 'scrub');
+  t.is(code, 1);
+  t.regex(out, /could not be repaired: 2\..*\n {2}deleted\n {2}"replaced\\u001b\[2J"\n$/);
+  t.regex((await fulcrum(single, 'status')).out, /2 found, 0 repaired, 2 left/);
+
+  await patient.delete('deleted', { level: 'ONE' });
+  await patient.put(LOST_KEYS[1]!, 'new', { level: 'ONE' });
+  t.deepEqual([(await patient.get('deleted')).found, (await patient.get(LOST_KEYS[1]!)).value], [false, 'new']);
+  t.like(await (await single.admin()).scrub(), [{ step: { phase: 'done', damaged: 0, left: 0 } }]);
+  t.false(disk.wasMovedAside(node!));
+});
