@@ -141,6 +141,40 @@ groups:
           summary: 'The disk of {{ $labels.instance }} is full.'
           description: The node refuses writes that add data. Reads and deletes continue, and writes resume once space is free.
 
+      - alert: FulcrumDamageFound
+        expr: increase(fulcrum_damaged_records_found_total[1h]) > 0 or fulcrum_damaged_records_found_total > 0 unless fulcrum_damaged_records_found_total offset 1h > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has found damaged records on its disk.'
+          description: The node repairs them from other replicas. Check the disk, which may be failing.
+
+      - alert: FulcrumDamageLeft
+        expr: fulcrum_damaged_records > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} cannot repair {{ $value }} damaged records.'
+          description: No reachable replica has a copy, so calls on these keys may fail. Start all nodes, and list the keys with fulcrum scrub.
+
+      - alert: FulcrumStoreDamaged
+        expr: fulcrum_store_damaged == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The store of {{ $labels.instance }} needs a full recovery.'
+          description: The node may lack records or return older ones. With three or more replicas, restart it while all other nodes are ready.
+
+      - alert: FulcrumScrubOverdue
+        expr: fulcrum_scrub_age_seconds > 14 * 24 * 3600
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has not completed a scrub for two weeks.'
+          description: Damage can accumulate unnoticed until several replicas lose the same key. Read the node's log, and run fulcrum scrub.
+
       - alert: FulcrumCompactionFails
         expr: increase(fulcrum_compactions_total{outcome="failed"}[10m]) > 0
         for: 1m
