@@ -118,6 +118,7 @@ test.serial('with 100 flipped bits on each node, every call succeeds and a secon
   const transferred = (await (await cluster.admin()).status()).map(({ report }) => report!.repair.pulled);
   t.log(JSON.stringify({ stats, foundByCalls }));
   t.true(foundByCalls > FLIPS / 2, 'the calls have met the damage');
+  t.regex(scrub.out, /All damage was repaired/);
   // A write can replace a damaged record before anything has read it, and a call and the scrub can both count one.
   for (const { found, ...rest } of stats) {
     t.true(found > FLIPS / 2 && found <= 2 * FLIPS, `found ${found}`);

@@ -4,7 +4,7 @@ import { closeSync, cpSync, openSync, readdirSync, readFileSync, rmSync, writeSy
 import { join } from 'node:path';
 import { Level } from 'level';
 import type { ClusterNode, LocalCluster } from '../../../cluster/index.js';
-import { RECORD_PREFIX, RECORDS_END } from '../../../src/adapters/disk/level-database.js';
+import { OLD_POINTERS_KEY, RECORD_PREFIX, RECORDS_END } from '../../../src/adapters/disk/level-database.js';
 import { pointerIn } from '../../../src/adapters/disk/value-pointer.js';
 import type { Seeded } from '../../chaos/support/seeded.js';
 import { until } from '../../until.js';
@@ -40,22 +40,33 @@ export async function fill(cluster: LocalCluster, keys: readonly string[]): Prom
   await client.close();
   // A stopping node starts no value file, because it no longer knows its peers' versions.
   await until(() => cluster.nodes.every((node) => storeFiles(node, '.val').length > 0));
+  // Until its conversion has ended, a store verifies its value files at the start, and finds damage before any call.
+  for (const { folder } of cluster.nodes)
+    await until(() => inLevel(folder, async (level) => !(await level.has(OLD_POINTERS_KEY))).catch(() => false));
 }
 
-/** Returns the live entry of each key of a stopped node. It opens a copy, because opening changes LevelDB's files. */
-export async function entriesOf({ folder }: Pick<ClusterNode, 'folder'>): Promise<Map<string, StoredEntry>> {
+/** Reads a copy of the node's LevelDB, because opening it changes its files. */
+async function inLevel<T>(folder: string, use: (level: Level<string, Buffer>) => Promise<T>): Promise<T> {
   const copy = `${folder}-copy`;
-  cpSync(join(folder, 'store'), copy, { recursive: true, filter: (file) => !file.endsWith('.val') });
-  const level = new Level<string, Buffer>(copy, { valueEncoding: 'buffer' });
+  try {
+    cpSync(join(folder, 'store'), copy, { recursive: true, filter: (file) => !file.endsWith('.val') });
+    const level = new Level<string, Buffer>(copy, { valueEncoding: 'buffer' });
+    return await use(level).finally(() => level.close());
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}
+
+/** Returns the live entry of each key of a stopped node. */
+export async function entriesOf({ folder }: Pick<ClusterNode, 'folder'>): Promise<Map<string, StoredEntry>> {
+  const records = await inLevel(folder, (level) => level.iterator({ gt: RECORD_PREFIX, lt: RECORDS_END }).all());
   const entries = new Map<string, StoredEntry>();
-  for (const [prefixed, stored] of await level.iterator({ gt: RECORD_PREFIX, lt: RECORDS_END }).all()) {
+  for (const [prefixed, stored] of records) {
     const key = prefixed.slice(RECORD_PREFIX.length);
     const pointer = pointerIn(key, stored);
     if (pointer !== undefined)
       entries.set(key, { ...pointer, file: join(folder, 'store', `${String(pointer.file).padStart(6, '0')}.val`) });
   }
-  await level.close();
-  rmSync(copy, { recursive: true });
   return entries;
 }
 
