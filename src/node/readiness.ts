@@ -7,7 +7,7 @@ import { PROBATION_MAX_MS, RECONNECT_BACKOFF_MAX_MS, SUSPECT_AFTER_MS } from '..
 import { majority } from '../core/level.js';
 import type { NodeState } from '../core/live/node-stats.js';
 import { MEMBERSHIP_KEY } from '../core/ring.js';
-import type { RetryingStore } from '../ports/retrying-store.js';
+import type { LoggedStore } from '../ports/store.js';
 import type { Peer } from './peers/peer.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 
@@ -24,7 +24,7 @@ export class Readiness {
   /** @param acceptsRequests - whether the node votes, has loaded the user list and is not stopping */
   constructor(
     private readonly context: CoordinatorContext,
-    private readonly store: RetryingStore,
+    private readonly store: LoggedStore,
     private readonly acceptsRequests: () => boolean,
   ) {}
 
@@ -36,15 +36,15 @@ export class Readiness {
     return this.acceptsRequests() && reachable >= majority(nodes.length);
   }
 
-  get state(): Pick<NodeState, 'ready' | 'linksReason'> {
-    if (this.store.stall !== undefined) return { ready: false, linksReason: this.store.stall };
+  get state(): Pick<NodeState, 'ready' | 'notReadyReason'> {
+    if (this.store.stall !== undefined) return { ready: false, notReadyReason: this.store.stall };
     if (!this.canServe) return { ready: false };
     if (this.#hasLinked) return { ready: true };
     const { links, clock, log } = this.context;
     const nowMs = clock.monotonicMs();
     const peers = links.peers.filter((peer) => this.#awaits(peer, nowMs)).map(({ id }) => id);
     if (peers.length > 0 && nowMs < this.#votedMs + WAIT_MAX_MS)
-      return { ready: false, linksReason: `the node is waiting for links to and from ${peers.join(', ')}` };
+      return { ready: false, notReadyReason: `the node is waiting for links to and from ${peers.join(', ')}` };
     if (peers.length > 0) log.warn({ peers }, 'The node is ready without working links to and from some running peers');
     this.#hasLinked = true;
     return { ready: true };

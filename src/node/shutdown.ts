@@ -3,7 +3,7 @@
  * in flight, and only then closes its links. Until then it still votes.
  */
 import { SUSPECT_AFTER_MS, TOTAL_TIMEOUT_MS } from '../core/defaults.js';
-import type { RetryingStore } from '../ports/retrying-store.js';
+import type { LoggedStore } from '../ports/store.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import type { Admission } from './requests/load-shedding.js';
 
@@ -22,7 +22,7 @@ export class Shutdown {
   constructor(
     private readonly context: CoordinatorContext,
     private readonly admission: Admission,
-    private readonly store: RetryingStore,
+    private readonly store: LoggedStore,
     private readonly stopBackground: () => void,
   ) {}
 

@@ -178,4 +178,8 @@ export interface Store {
 export interface LoggedStore extends Store {
   /** The position of the last synced WAL entry. */
   readonly position: number;
+  /** Why the store makes no progress, while it repeats an operation that failed transiently. */
+  readonly stall?: string | undefined;
+  /** Makes operations fail if they stay stalled. A stopping node calls this before it waits for its writes. */
+  limitRetries?(): void;
 }

@@ -43,7 +43,7 @@ for (const [from, to] of [
     cluster.network.close(from, to);
     cluster.timeline.advance(5_000);
     t.true(node.canServe());
-    t.like(node.stats(), { ready: false, linksReason: 'the node is waiting for links to and from n5' });
+    t.like(node.stats(), { ready: false, notReadyReason: 'the node is waiting for links to and from n5' });
     cluster.network.connect(from, to);
     await timeUntil(cluster, () => node.ready(), 1_000);
     t.true(node.reaches('n5') && cluster.of('n5').node.reaches('n1'));

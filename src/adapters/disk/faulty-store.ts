@@ -40,6 +40,14 @@ export class FaultyStore implements LoggedStore {
     return this.real.summary;
   }
 
+  get stall(): string | undefined {
+    return this.real.stall;
+  }
+
+  limitRetries(): void {
+    this.real.limitRetries?.();
+  }
+
   get fault(): DiskFault {
     return this.#fault;
   }

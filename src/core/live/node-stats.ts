@@ -16,7 +16,7 @@ export interface NodeState {
   /** Whether the node is a voter, reaches a majority, is not stopping, and has been linked with its running peers. */
   readonly ready: boolean;
   /** Set while the node's store is stalled, or a node that already serves requests waits for those links. */
-  readonly linksReason?: string | undefined;
+  readonly notReadyReason?: string | undefined;
   readonly memberStatus: MemberStatus;
   readonly members: MemberStats;
   readonly inFlightRequests: number;

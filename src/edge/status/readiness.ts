@@ -53,7 +53,7 @@ export function readinessOf(
   stopping: boolean,
   refusals: ReadonlyMap<string, string>,
 ): NodeReadiness {
-  const { ready, linksReason, memberStatus, members, peers, policyState, repair, disk, damage, scrub } = stats;
+  const { ready, notReadyReason, memberStatus, members, peers, policyState, repair, disk, damage, scrub } = stats;
   const { treesComplete, keysScanned, comparing = null, progress, mended, conflictsKept: conflicts } = repair;
   const hints = Object.fromEntries(peers.filter((peer) => peer.hints > 0).map((peer) => [peer.id, peer.hints]));
   const available = peers.filter(({ reachable }) => reachable).map(({ id }) => id);
@@ -62,7 +62,7 @@ export function readinessOf(
     ready: ready && !stopping,
     ...(stopping
       ? { reason: 'the node is stopping' }
-      : !ready && { reason: linksReason ?? unreadyReason(memberStatus, peers, refusals) }),
+      : !ready && { reason: notReadyReason ?? unreadyReason(memberStatus, peers, refusals) }),
     ...identity,
     phase: memberStatus.phase,
     learnt: memberStatus.learnt,

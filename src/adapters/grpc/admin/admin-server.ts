@@ -149,7 +149,7 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
     memoryBytes: memoryUsage.rss(),
     peers,
     repair,
-    members: membersMessage({ ...memberStatus, reason: stats.linksReason ?? memberStatus.reason }, members),
+    members: membersMessage({ ...memberStatus, reason: stats.notReadyReason ?? memberStatus.reason }, members),
   };
 }
 
