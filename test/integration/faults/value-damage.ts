@@ -51,7 +51,11 @@ async function inLevel<T>(folder: string, use: (level: Level<string, Buffer>) =>
   try {
     cpSync(join(folder, 'store'), copy, { recursive: true, filter: (file) => !file.endsWith('.val') });
     const level = new Level<string, Buffer>(copy, { valueEncoding: 'buffer' });
-    return await use(level).finally(() => level.close());
+    try {
+      return await use(level);
+    } finally {
+      await level.close();
+    }
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }
