@@ -15,8 +15,8 @@ const PROMISES_NOT_SETTLED: readonly Patch[] = [
   },
   {
     file: 'node/members/majority-record',
-    find: 'const isSettledLocally = !isNone(accepted) && sameBallot(promised, accepted);',
-    by: 'const isSettledLocally = !isNone(accepted);',
+    find: 'const isSettledLocally = !isNone(accepted) && sameBallot(promised, accepted)',
+    by: 'const isSettledLocally = !isNone(accepted)',
   },
 ];
 
