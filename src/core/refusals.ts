@@ -51,6 +51,16 @@ export function unavailable(shortfall: Shortfall): ErrorReply {
   );
 }
 
+/** Builds the error for a read that reaches enough replicas, of which some have no space for the key's value. */
+export function readNeedsSpace({ level, required, received }: Shortfall, full: readonly string[]): ErrorReply {
+  return retryableReply(
+    'UNAVAILABLE',
+    `a read at ${level} needs ${required} replicas that hold this key's value, and the disk is full on ${names(full)}. ` +
+      'Read at QUORUM, or free disk space',
+    { required, received: received - full.length, missing: full },
+  );
+}
+
 /**
  * Builds the error for an unreachable majority, if the policy or the kind of write (`isDecided`) requires a majority.
  */

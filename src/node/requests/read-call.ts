@@ -138,7 +138,7 @@ export class ReadCall implements ReplySink, Ticking {
         // If a replica rejected the read because the policy or membership is changing, switch to a consensus round,
         // which retries until the replicas have the same configuration. The round also replaces a damaged record.
         if (this.#mayRetry) this.#settle();
-        else this.#end(refusals.unavailable(this.#shortfall()));
+        else this.#end(this.#unavailable());
     }
   }
 
@@ -180,7 +180,7 @@ export class ReadCall implements ReplySink, Ticking {
       const shortfall = this.#shortfall();
       this.#end(
         proposer.failure === 'unavailable'
-          ? refusals.unavailable(shortfall)
+          ? this.#unavailable()
           : proposer.skew !== undefined
             ? refusals.clockSkew(this.#context.self.node, proposer.skew)
             : refusals.timeout('the replicas did not agree on a value', shortfall),
@@ -189,7 +189,7 @@ export class ReadCall implements ReplySink, Ticking {
     }
     const { state, ballot: accepted } = proposer.chosen;
     const { acceptedMask: holding, acknowledgedMask: answered } = proposer;
-    if (countBits(answered) < this.#plan.required) this.#end(refusals.unavailable(this.#shortfall()));
+    if (countBits(answered) < this.#plan.required) this.#end(this.#unavailable());
     else if (this.#mustWait(state)) this.#wait(state.intent!, accepted);
     else if (this.#plan.consistent && this.#chosenExpired === undefined && this.#isExpired(state)) {
       // The round found another value than the read did, or the value expired during the round (rule 15).
@@ -266,6 +266,16 @@ export class ReadCall implements ReplySink, Ticking {
     this.#spreadAtMs = Infinity;
     this.#round?.stop();
     this.#context.calls.ends(this);
+  }
+
+  /** A full replica refuses a value that a majority can hold without it (rule 29b), so a read at ALL cannot repair it. */
+  #unavailable(): Reply {
+    const shortfall = this.#shortfall();
+    const { replicas } = this.#pending;
+    const full = replicas.filter((id) => this.#context.space.isFullAt(id));
+    const needsFull =
+      shortfall.missing.length === 0 && full.length > 0 && this.#plan.required > majority(replicas.length);
+    return needsFull ? refusals.readNeedsSpace(shortfall, full) : refusals.unavailable(shortfall);
   }
 
   #shortfall(): refusals.Shortfall {

@@ -69,6 +69,18 @@ test('a full replica takes the read repair of a key whose majority needs it', (t
   t.true(isDiskFullError(cluster.error(cluster.put('n2', 'other', 'value'))));
 });
 
+test('a read at ALL of a key that a full replica missed names that replica and its disk', (t) => {
+  const cluster = clusterWith('full', ['n3']);
+  cluster.written('n1', 'new', 'value');
+  for (const via of ['n1', 'n3']) {
+    const error = cluster.error(cluster.get(via, 'new', { level: 'ALL' }));
+    t.like(error, { code: 'UNAVAILABLE', definite: true, received: 2, missing: ['n3'] });
+    t.regex(error.message, /the disk is full on n3\. Read at QUORUM/);
+    t.is(text(cluster.value(cluster.get(via, 'new', { level: 'QUORUM' })).value), 'value');
+    t.is(text(cluster.value(cluster.get(via, 'old', { level: 'ALL' })).value), 'value');
+  }
+});
+
 test('deletes, expiry and tombstone collection continue on three critical disks', (t) => {
   const cluster = new TestCluster({ tombstoneGraceMs: 1_000 });
   cluster.written('n1', 'old', 'value', 'ALL');
