@@ -99,7 +99,8 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
 
   /** The nodes with their direct addresses, which bypass the proxies. */
   get targets(): readonly TargetNode[] {
-    return this.topology.nodes;
+    const folders = new Map(this.nodes.map(({ id, folder }) => [id, folder]));
+    return this.topology.nodes.map((node) => ({ ...node, dataFolder: folders.get(node.id) }));
   }
 
   /**
@@ -188,15 +189,16 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
 
   /**
    * Removes all network, clock and disk faults, resumes paused nodes and restarts stopped nodes with their data.
-   * Resolves once all nodes can reach each other.
+   * Resolves once all nodes can reach each other, and those with flipped bits have been scrubbed.
    *
    * @throws TIMEOUT if the nodes do not reconnect within 60 s.
    */
   async heal(): Promise<void> {
-    const faults = [...this.#faults];
+    const faults = [...this.#faults].reverse();
     this.#faults.clear();
-    for (const fault of faults.reverse()) await fault.heal();
+    for (const fault of faults) if (fault.healsLast !== true) await fault.heal();
     await this.#controls.heal();
+    for (const fault of faults) if (fault.healsLast === true) await fault.heal();
   }
 
   protected override wired(topology: Topology): Promise<Topology> {

@@ -59,8 +59,8 @@ export class ChaosControls {
   }
 
   /** Removes all faults; see {@link healAllFaults}. */
-  heal(): Promise<void> {
-    return healAllFaults(this.target);
+  async heal(): Promise<void> {
+    await healAllFaults(this.target);
   }
 
   async #replaceFault<T extends Pair>(

@@ -3,6 +3,8 @@ import { awaitLinks } from '../cluster/processes/readiness.js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEARTBEAT_MS } from '../src/core/defaults.js';
 import { retryableRefusal } from '../src/core/errors.js';
+import type { ScrubStep } from '../src/core/live/damage-stats.js';
+import { healFlippedBits } from './faults/bit-flips.js';
 import { credentialsOf, type ChaosTarget } from './faults/fault.js';
 import { healNode } from './faults/node-faults.js';
 
@@ -13,19 +15,35 @@ const NOTICE_MS = 2 * HEARTBEAT_MS;
 /** A cluster to heal. `network` is undefined if it has no proxies. */
 type HealTarget = Omit<ChaosTarget, 'network'> & { readonly network: ChaosTarget['network'] | undefined };
 
+/** The result of scrubbing a node that had flipped bits. */
+type Scrubbed = { readonly node: string } & Pick<ScrubStep, 'damaged' | 'repaired' | 'unrepairedKeys'>;
+
 /**
- * Removes network, clock and disk faults, resumes paused nodes and starts stopped ones. Resolves once all nodes can
- * reach each other, or throws TIMEOUT.
+ * Removes network, clock and disk faults, resumes paused nodes and starts stopped ones. Once all nodes can reach each
+ * other, scrubs those that have flipped bits. Throws TIMEOUT if the nodes do not reconnect.
  */
-export async function healAllFaults(target: HealTarget): Promise<void> {
+export async function healAllFaults(target: HealTarget): Promise<Scrubbed[]> {
+  await reconnect(target);
+  const scrubbed: Scrubbed[] = [];
+  for (const node of target.targets) {
+    const scrub = await healFlippedBits(target, node);
+    if (scrub === undefined) continue;
+    const { damaged, repaired, unrepairedKeys } = scrub;
+    scrubbed.push({ node: node.id, damaged, repaired, unrepairedKeys });
+  }
+  return scrubbed;
+}
+
+async function reconnect(target: HealTarget): Promise<void> {
   const { network, processes, targets } = target;
   await network?.remove();
   await Promise.all(
-    targets.map(async ({ id, address }) => {
+    targets.map(async (node) => {
+      const { id } = node;
       const state = processes.state(id);
       if (state === 'paused') await processes.resume(id);
       if (state === 'down') await processes.start(id);
-      else await healNode(address, credentialsOf(target));
+      else await healNode(node, credentialsOf(target));
     }),
   );
   const waitOptions = { timeoutMs: RECONNECT_TIMEOUT_MS, all: true } as const;

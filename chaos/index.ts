@@ -1,6 +1,8 @@
 /** Entry point of `fulcrum-kv/chaos`: test clusters with fault injection, and consistency checkers. */
 export { startChaosCluster, type ChaosCluster, type StartChaosClusterOptions } from './chaos-cluster.js';
 export { confirmed, type ChaosTarget, type Fault, type Processes } from './faults/fault.js';
+export { flipBits, type BitFlips, type FlipBitsOptions } from './faults/bit-flips.js';
+export type { FlippedBit } from './faults/value-file-bits.js';
 export { loseDisk, rollbackDisk } from './faults/disk-losses.js';
 export { partition } from './faults/partition.js';
 export {
@@ -15,6 +17,7 @@ export type { PlacedToxic } from './network.js';
 export type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 export {
   clockSkew,
+  fullDisk,
   kill,
   pause,
   powerCut,

@@ -121,6 +121,35 @@ function latency({ timeoutMs }: WorkloadOptions): Workload {
   return readsAndWrites('latency', keysOf('latency', 16), 0.6, { level: 'ONE', timeoutMs });
 }
 
+const LARGE_VALUE_BYTES = 1_024;
+
+/** Reads values that are large enough for the value files. Writes are rare, because each replaces a damaged record. */
+function largeValues({ levels, timeoutMs }: WorkloadOptions): Workload {
+  const keys = keysOf('large', 120);
+  const unwritten = [...keys];
+  const padded = ({ random, label }: Caller): string => {
+    let value = label();
+    // Half of the values are stored compressed.
+    if (random.unit() < 0.5) while (value.length < LARGE_VALUE_BYTES) value += random.below(2 ** 30).toString(36);
+    return value.padEnd(LARGE_VALUE_BYTES);
+  };
+  return {
+    name: 'large-values',
+    keys,
+    step: async (caller) => {
+      const { client, random } = caller;
+      const first = unwritten.pop();
+      if (first !== undefined) return client.put(first, padded(caller), { level: 'QUORUM', timeoutMs });
+      const key = pick(random, keys);
+      const options = { level: pick(random, levels), timeoutMs };
+      const draw = random.unit();
+      if (draw < 0.99) return client.get(key, options);
+      if (draw < 0.995) return client.put(key, padded(caller), options);
+      return readAndSwap({ ...caller, label: () => padded(caller) }, key, timeoutMs);
+    },
+  };
+}
+
 /** Number of calls before a caller starts a new session. */
 const SESSION_CALLS = 60;
 
@@ -153,7 +182,16 @@ function bank({ timeoutMs }: WorkloadOptions): Workload {
 }
 
 /** All workloads, by their names in scenario files. */
-export const WORKLOADS = { register, counters, increments, deletes, latency, sessions, bank } as const satisfies {
+export const WORKLOADS = {
+  register,
+  counters,
+  increments,
+  deletes,
+  latency,
+  sessions,
+  bank,
+  'large-values': largeValues,
+} as const satisfies {
   readonly [name: string]: (options: WorkloadOptions) => Workload;
 };
 

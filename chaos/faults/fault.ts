@@ -10,6 +10,10 @@ export interface Fault {
   inject(): Promise<void>;
   /** Tests whether the fault is in effect. Resolves with undefined if it is, or else with the reason why not. */
   probe(): Promise<string | undefined>;
+  /** Describes what the fault has done so far, if that is known only after it was injected. */
+  effect?(): string | undefined;
+  /** Whether healing needs working nodes and links, and so must follow that of the other faults. */
+  readonly healsLast?: boolean | undefined;
   /** Undoes this fault only. Safe to call repeatedly, or before `inject`. */
   heal(): Promise<void>;
 }
@@ -21,6 +25,8 @@ export interface TargetNode {
   readonly address: string;
   /** The host:port of the node's HTTP server, which serves /healthz and /readyz. */
   readonly http: string;
+  /** The absolute path of the data folder. Set only for a local Fulcrum cluster with chaos enabled. */
+  readonly dataFolder?: string | undefined;
 }
 
 export type ProcessState = 'running' | 'paused' | 'down';

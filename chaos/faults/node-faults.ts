@@ -1,12 +1,15 @@
 /** Process, disk and clock faults of a node, or of all nodes in a zone. */
 import { selectNodes } from '../../cluster/node-selection.js';
-import { waitFor } from '../../cluster/processes/wait.js';
+import { readinessAt, type Readiness } from '../../cluster/processes/readiness.js';
+import { waitFor, waitUntil } from '../../cluster/processes/wait.js';
 import { chaosState, setClock, setDisk } from '../../src/adapters/grpc/admin/chaos-client.js';
+import { isFull } from '../../src/core/disk-space.js';
 import { FulcrumError } from '../../src/core/errors.js';
+import type { SpaceStats } from '../../src/core/live/node-stats.js';
 import { checkOptions, type OptionNames } from '../../src/core/option-names.js';
 import type { ChaosState, DiskFault } from '../../src/ports/chaos.js';
 import type { Credentials } from '../../src/ports/tls.js';
-import { credentialsOf, type ChaosTarget, type Fault, type ProcessState } from './fault.js';
+import { credentialsOf, type ChaosTarget, type Fault, type ProcessState, type TargetNode } from './fault.js';
 import { onNodeOrZone } from './zone-fault.js';
 
 /** Returns a fault that kills the node with SIGKILL. Healing restarts it with its data. */
@@ -52,11 +55,45 @@ export function stalledDisk(target: ChaosTarget, nodeOrZone: string): Fault {
   );
 }
 
+/**
+ * Returns a fault that makes the node measure no free space beyond its reserve, so it refuses writes that add data. The
+ * real disk is not filled. Healing waits until the node accepts such writes again.
+ */
+export function fullDisk(target: ChaosTarget, nodeOrZone: string): Fault {
+  return onNodeOrZone(target.targets, nodeOrZone, (id) => {
+    const node = nodeAmong(target.targets, id);
+    const fault = diskFault(target, id, { stalled: false, writeDelayMs: 0, full: true }, `disk of ${id} full`);
+    return {
+      ...fault,
+      probe: async () =>
+        (await fault.probe()) ?? ((await reportsFullDisk(node)) ? undefined : `${id} does not report a full disk`),
+      async heal() {
+        await fault.heal();
+        if (target.processes.state(id) === 'running') await awaitDiskLevel(node, false);
+      },
+    };
+  });
+}
+
+/** A node measures its disk once a second. */
+const DISK_LEVEL_WAIT_MS = 10_000;
+
+/** Waits until the node reports that its disk is full, or that it is not. Returns false on timeout. */
+export function awaitDiskLevel(node: Pick<TargetNode, 'http'>, full: boolean): Promise<boolean> {
+  return waitUntil(async () => (await reportsFullDisk(node)) === full, DISK_LEVEL_WAIT_MS);
+}
+
+async function reportsFullDisk({ http }: Pick<TargetNode, 'http'>): Promise<boolean | undefined> {
+  const readiness = await readinessAt<Readiness & { readonly disk?: SpaceStats }>(http);
+  return readiness && isFull(readiness.disk?.level ?? 'ok');
+}
+
 function diskFault(target: ChaosTarget, id: string, fault: DiskFault, description: string): Fault {
   return innerFault(target, id, {
     description,
     inject: (address, credentials) => setDisk(address, fault, credentials),
-    missing({ stalled, writeDelayMs }) {
+    missing({ stalled, writeDelayMs, full = false }) {
+      if (full !== (fault.full ?? false)) return `the disk of ${id} is ${full ? 'full' : 'not full'}`;
       const isThere = stalled === fault.stalled && writeDelayMs === fault.writeDelayMs;
       return isThere ? undefined : `the disk of ${id} is ${stalled ? 'stalled' : `${writeDelayMs} ms slower`}`;
     },
@@ -187,19 +224,22 @@ export async function nodeHealth(address: string, credentials?: Credentials): Pr
 }
 
 /** Removes a node's clock and disk faults. */
-export async function healNode(address: string, credentials?: Credentials): Promise<void> {
+export async function healNode(node: TargetNode, credentials?: Credentials): Promise<void> {
+  const { address } = node;
   const state = await nodeHealth(address, credentials);
   if (state === undefined) return;
   if (state.clockErrorMs !== 0 || state.driftPpm !== 0) await healClock(address, credentials);
-  if (state.stalled || state.writeDelayMs !== 0) await healDisk(address, credentials);
+  if (state.stalled || state.writeDelayMs !== 0 || state.full === true) await healDisk(address, credentials);
+  if (state.full === true) await awaitDiskLevel(node, false);
 }
 
 /** Describes a node's active faults, or returns undefined if it has none. */
-export function healthText({ clockErrorMs, driftPpm, stalled, writeDelayMs }: ChaosState): string | undefined {
+export function healthText({ clockErrorMs, driftPpm, stalled, writeDelayMs, full }: ChaosState): string | undefined {
   const text = [
     ...(clockErrorMs === 0 ? [] : [`clock ${clockErrorMs > 0 ? '+' : ''}${Math.round(clockErrorMs)} ms`]),
     ...(driftPpm === 0 ? [] : [`clock drifts ${driftPpm / 10_000} %`]),
     ...(stalled ? ['disk stalled'] : []),
+    ...(full === true ? ['disk full'] : []),
     ...(writeDelayMs === 0 ? [] : [`disk ${writeDelayMs} ms slower`]),
   ];
   return text.length === 0 ? undefined : text.join(', ');

@@ -15,6 +15,7 @@ export function onNodeOrZone(nodes: readonly ZonedNode[], name: string, faultOf:
       await allFinished(faults.map((fault) => fault.inject()));
     },
     probe: async () => (await allFinished(faults.map((fault) => fault.probe()))).find((why) => why !== undefined),
+    effect: () => faults.flatMap((fault) => fault.effect?.() ?? []).join('; ') || undefined,
     async heal() {
       await allFinished(faults.map((fault) => fault.heal()));
     },

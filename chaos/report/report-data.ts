@@ -14,6 +14,8 @@ export interface ReportSpan {
   /** When the probe confirmed the fault; null if it did not, or if the action has no probe. */
   readonly confirmedS: number | null;
   readonly problem: string | null;
+  /** What the fault did, if it says so. */
+  readonly effect?: string | undefined;
 }
 
 interface ReportVerdict {
@@ -77,12 +79,13 @@ export function reportOf(run: RunResult): ReportData {
 
 function spansOf({ spans, startMs }: RunResult): ReportSpan[] {
   const seconds = (ms: number): number => Math.round(ms - startMs) / 1_000;
-  return spans.map(({ title, fromMs, toMs, confirmedMs, problem }) => ({
+  return spans.map(({ title, fromMs, toMs, confirmedMs, problem, effect }) => ({
     title,
     fromS: seconds(fromMs),
     toS: seconds(toMs ?? fromMs),
     confirmedS: confirmedMs === undefined ? null : seconds(confirmedMs),
     problem: problem ?? null,
+    effect,
   }));
 }
 

@@ -13,6 +13,7 @@ export function reportPage(report: ReportData): string {
 <p><strong class="${VERDICT_CLASS[verdict]}">${outcomeText(report)}</strong> ${escapeHtml(summaryOf(report))}</p>
 <h2>Faults</h2>
 ${timelineOf(report.spans, seconds)}
+${listOf(report.spans.flatMap(({ effect }) => effect ?? []))}
 <h2>Latency</h2><div id="latency"></div>
 <h2>Availability</h2><div id="availability"></div>
 <h2>Staleness</h2><div id="staleness"></div>
@@ -60,11 +61,14 @@ function verdictTable({ verdicts }: ReportData): string {
 
 function explanationsOf({ verdicts, spans }: ReportData): string {
   const problems = spans.filter(({ problem }) => problem !== null).map(({ title, problem }) => `${title}: ${problem}`);
-  const all = [
+  return listOf([
     ...verdicts.flatMap(({ checker, explanations }) => explanations.map((one) => `${checker}: ${one}`)),
     ...problems,
-  ];
-  return all.length === 0 ? '' : `<ul>${all.map((one) => `<li>${escapeHtml(one)}</li>`).join('\n')}</ul>`;
+  ]);
+}
+
+function listOf(items: readonly string[]): string {
+  return items.length === 0 ? '' : `<ul>${items.map((one) => `<li>${escapeHtml(one)}</li>`).join('\n')}</ul>`;
 }
 
 function timelineOf(spans: readonly ReportSpan[], seconds: number): string {

@@ -126,6 +126,7 @@ async function runOn(
     cluster,
     (span, what) => watcher?.span(span, what),
     async () => watcher?.beforeAdvance?.(player.spans, history),
+    seed,
   );
   const any = await cluster.connect({ name: 'any' });
   const clients = new Map([...pinned, ['any', any]]);

@@ -4,13 +4,14 @@ import { selectNodes } from '../../cluster/node-selection.js';
 import { messageOf } from '../../src/core/errors.js';
 import { unreachedText } from '../../src/core/policy-agreement.js';
 import { ChaosCluster } from '../chaos-cluster.js';
+import { flipBits } from '../faults/bit-flips.js';
 import { loseDisk, rollbackDisk } from '../faults/disk-losses.js';
 import type { Fault } from '../faults/fault.js';
 import { historyTimeMs } from '../history-writer.js';
 import { isInstant, type Action } from '../scenario/actions.js';
 import type { Step } from '../scenario/scenario.js';
 import { bandwidth, latency, resets } from '../faults/link-faults.js';
-import { clockSkew, slowDisk, stalledDisk, kill, pause, powerCut } from '../faults/node-faults.js';
+import { clockSkew, fullDisk, slowDisk, stalledDisk, kill, pause, powerCut } from '../faults/node-faults.js';
 import { partition } from '../faults/partition.js';
 import type { SystemUnderTest } from '../system-under-test.js';
 import { Schedule } from './schedule.js';
@@ -25,6 +26,8 @@ export interface Span {
   toMs: number | undefined;
   /** Why the fault could not be injected, confirmed or healed. */
   problem: string | undefined;
+  /** What the fault did, such as the number of bits that it flipped. Most faults do not say. */
+  effect?: string | undefined;
 }
 
 type OnSpan = (span: Span, what: 'begins' | 'confirmed' | 'ends') => void;
@@ -40,6 +43,8 @@ const IN_TIME = { timeoutMs: 60_000 };
 interface Active {
   readonly span: Span;
   readonly fault: Fault;
+  /** Healing waits for this, because an injection can outlast the start of a `heal` step. */
+  readonly injected: Promise<void>;
 }
 
 export class StepPlayer {
@@ -50,6 +55,7 @@ export class StepPlayer {
     private readonly cluster: SystemUnderTest,
     private readonly onSpan?: OnSpan,
     private readonly beforeAdvance?: () => Promise<void>,
+    private readonly seed = 1,
   ) {}
 
   /** Resolves when the time is up and every step has been performed. Open faults last until `onTimeUp` resolves. */
@@ -72,7 +78,7 @@ export class StepPlayer {
     if (isInstant(action)) return this.#recordAction(title, () => this.#execute(action));
     let fault: Fault;
     try {
-      fault = makeFault(this.cluster, action)!;
+      fault = makeFault(this.cluster, action, this.seed + this.spans.length)!;
     } catch (error) {
       // Creating the fault fails if its node is not currently a member. Record that as a failed step and continue the
       // run.
@@ -81,10 +87,11 @@ export class StepPlayer {
       });
     }
     const span = this.#begin(fault.description);
-    const active = { span, fault };
+    const active = { span, fault, injected: (async () => fault.inject())() };
     this.#active.push(active);
     try {
-      await fault.inject();
+      await active.injected;
+      span.effect = fault.effect?.();
       await this.#confirm(active, () => schedule.hasReached(endMs), endMs - atMs);
       if (forMs === undefined) return;
       await schedule.reach(endMs);
@@ -136,21 +143,23 @@ export class StepPlayer {
   }
 
   async #healAll(): Promise<void> {
-    for (const active of [...this.#active].reverse()) {
-      await this.#heal(active);
-    }
+    const newestFirst = [...this.#active].reverse();
+    for (const active of newestFirst) if (active.fault.healsLast !== true) await this.#heal(active);
+    for (const active of newestFirst) await this.#heal(active);
   }
 
   async #heal(active: Active): Promise<void> {
     if (!this.#active.includes(active)) return;
     this.#active = this.#active.filter((one) => one !== active);
     try {
+      await Promise.allSettled([active.injected]);
       await active.fault.heal();
     } catch (error) {
       const { span } = active;
       const problem = `not healed: ${messageOf(error)}`;
       span.problem = span.problem === undefined ? problem : `${span.problem}; ${problem}`;
     } finally {
+      active.span.effect = active.fault.effect?.();
       this.#end(active.span);
     }
   }
@@ -191,7 +200,7 @@ async function change(cluster: ChaosCluster, action: Action): Promise<unknown> {
 }
 
 /** Returns the fault for an action, or undefined for a one-off action. */
-function makeFault(target: SystemUnderTest, action: Action): Fault | undefined {
+function makeFault(target: SystemUnderTest, action: Action, seed: number): Fault | undefined {
   switch (action.kind) {
     case 'partition':
       return partition(target, action.expression);
@@ -205,20 +214,31 @@ function makeFault(target: SystemUnderTest, action: Action): Fault | undefined {
       return kill(target, action.node);
     case 'pause':
       return pause(target, action.node);
+    case 'skew':
+      return clockSkew(target, action.node, { offsetMs: action.offsetMs });
+    case 'drift':
+      return clockSkew(target, action.node, { driftPpm: action.ppm });
+    default:
+      return makeDiskFault(target, action, seed);
+  }
+}
+
+function makeDiskFault(target: SystemUnderTest, action: Action, seed: number): Fault | undefined {
+  switch (action.kind) {
     case 'stall-disk':
       return stalledDisk(target, action.node);
     case 'slow-disk':
       return slowDisk(target, action.node, action.ms);
+    case 'full-disk':
+      return fullDisk(target, action.node);
+    case 'flip-bits':
+      return flipBits(target, action.node, { bits: action.bits, seed });
     case 'power-cut':
       return powerCut(target, action.node);
     case 'lose-disk':
       return target instanceof ChaosCluster ? loseDisk(target, action.node) : undefined;
     case 'rollback-disk':
       return target instanceof ChaosCluster ? rollbackDisk(target, action.node) : undefined;
-    case 'skew':
-      return clockSkew(target, action.node, { offsetMs: action.offsetMs });
-    case 'drift':
-      return clockSkew(target, action.node, { driftPpm: action.ppm });
     default:
       return undefined;
   }

@@ -1,6 +1,7 @@
 /** The actions of the scenario language and their syntax. */
 import { NAME_PATTERN } from '../../src/core/cluster-file/schema.js';
 import { capAdvice, POLICIES, policyNamed, type Policy } from '../../src/core/policy.js';
+import { BITS_MAX } from '../faults/bit-flips.js';
 
 export type Action =
   | { readonly kind: 'partition'; readonly expression: string }
@@ -17,6 +18,8 @@ export type Action =
       readonly kind: 'kill' | 'pause' | 'restart' | 'stall-disk' | 'power-cut' | 'lose-disk' | 'rollback-disk';
       readonly node: string;
     }
+  | { readonly kind: 'full-disk'; readonly node: string }
+  | { readonly kind: 'flip-bits'; readonly node: string; readonly bits: number }
   /** Membership changes. `replace` erases the node's data. */
   | { readonly kind: 'remove' | 'replace'; readonly node: string }
   | { readonly kind: 'slow-disk'; readonly node: string; readonly ms: number }
@@ -38,6 +41,7 @@ const offset: Field = (word) => {
   const ms = /^[+-]/.test(word) ? durationMs(word.slice(1)) : undefined;
   return ms === undefined ? undefined : ms * (word.startsWith('-') ? -1 : 1);
 };
+const bits: Field = (word) => (/^[1-9]\d*$/.test(word) && Number(word) <= BITS_MAX ? Number(word) : undefined);
 const amount =
   (pattern: RegExp, unit: number): Field =>
   (word) =>
@@ -68,10 +72,18 @@ const WORDS: Readonly<Record<Action['kind'], Word>> = {
   'lose-disk': { usage: 'lose-disk n1', fields: { node } },
   'rollback-disk': { usage: 'rollback-disk n1', fields: { node } },
   'slow-disk': { usage: 'slow-disk n1 200ms', fields: { node, ms: time } },
+  'full-disk': { usage: 'full-disk n1', fields: { node } },
+  'flip-bits': { usage: 'flip-bits n1 20', fields: { node, bits } },
   skew: { usage: 'skew n1 +1h', fields: { node, offsetMs: offset } },
   drift: { usage: 'drift n1 +5%', fields: { node, ppm: amount(/^[+-]\d+(?:\.\d+)?%$/, 10_000) } },
   policy: { usage: 'policy PA/EC', fields: { policy: policyNamed } },
   heal: { usage: 'heal', fields: {} },
+};
+
+/** The allowed arguments, where the usage example does not show them. */
+const ALLOWED: Partial<Record<Action['kind'], string>> = {
+  policy: `, one of ${POLICIES.join(', ')}`,
+  'flip-bits': `, with 1 to ${BITS_MAX} bits`,
 };
 
 /** A usage example for each action. */
@@ -110,10 +122,9 @@ export function readAction(words: readonly string[]): Action | string {
   const action = { kind, ...Object.fromEntries(values) } as Action;
   const fits = given.length === fields.length && values.every(([, value]) => value !== undefined);
   if (fits && !(action.kind === 'latency' && action.jitterMs > action.ms)) return action;
-  const known = first === 'policy' ? `, one of ${POLICIES.join(', ')}` : '';
   const advice = first === 'policy' ? capAdvice(rest.join(' ')) : undefined;
   if (advice !== undefined) return advice;
-  return `invalid action "${words.join(' ')}". Usage: ${word.usage}${known}`;
+  return `invalid action "${words.join(' ')}". Usage: ${word.usage}${ALLOWED[kind] ?? ''}`;
 }
 
 const MS_OF: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };

@@ -178,6 +178,9 @@ function finished(name: string, draft: Draft, file: string): Required<Scenario> 
   if (title === '') throw refusal(file, 1, 'the scenario has no title');
   if (workloads.length === 0) throw refusal(file, 1, 'the scenario has no workload');
   if (steps.length === 0) throw refusal(file, 1, 'the scenario has no steps: add an "at" or "from" line');
+  const flip = steps.find(({ action }) => action.kind === 'flip-bits');
+  if (flip !== undefined && !workloads.includes('large-values'))
+    throw refusal(file, flip.line, '"flip-bits" damages only large values: add large-values to the "workload" line');
   if (replicas > nodes)
     throw refusal(file, 1, `the scenario asks for ${replicas} replicas but has only ${nodes} nodes`);
   const added = steps.filter(({ action }) => action.kind === 'add').length;

@@ -16,7 +16,7 @@ export interface StartProblem {
 }
 
 /** The fields of the /readyz response that this module uses. */
-interface Readiness {
+export interface Readiness {
   readonly node: string;
   readonly pid: number;
   readonly ready: boolean;

@@ -12,6 +12,8 @@ export interface DiskFault {
   readonly stalled: boolean;
   /** The latency added to every write. */
   readonly writeDelayMs: number;
+  /** If true, the node measures no free space beyond its reserve. */
+  readonly full?: boolean | undefined;
 }
 
 export interface ChaosState extends DiskFault {

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { confirmed } from '../../chaos/faults/fault.js';
+import { flipBits } from '../../chaos/faults/bit-flips.js';
 import { clockSkew, slowDisk, stalledDisk, powerCut } from '../../chaos/faults/node-faults.js';
 import { startChaosCluster } from '../../chaos/chaos-cluster.js';
 import { startCluster } from '../../cluster/index.js';
@@ -10,12 +11,22 @@ test.serial('a node that is not in chaos mode rejects faults and explains how to
   const cluster = await startCluster({ nodes: 1 });
   t.teardown(() => cluster.stop());
   const [{ address } = { address: '' }] = cluster.nodes;
+  const claimsChaos = {
+    targets: cluster.nodes.map((node) => ({ ...node, dataFolder: node.folder })),
+    processes: { state: () => 'running' },
+  } as never;
   for (const ask of [
     () => chaosState(address),
     () => setClock(address, { offsetMs: 1, driftPpm: 0 }),
     () => setDisk(address, { stalled: true, writeDelayMs: 0 }),
+    () => setDisk(address, { stalled: false, writeDelayMs: 0, full: true }),
+    async () => flipBits(cluster as never, 'n1', { bits: 1 }),
+    () => flipBits(claimsChaos, 'n1', { bits: 1 }).inject(),
   ]) {
-    await t.throwsAsync(ask, { code: 'INVALID_ARGUMENT', message: /fault injection is not enabled.*up --chaos/ });
+    await t.throwsAsync(ask, {
+      code: 'INVALID_ARGUMENT',
+      message: /(fault injection is not|with chaos) enabled.*up --chaos/,
+    });
   }
   const client = await cluster.connect();
   await client.put('k', 'v');
@@ -46,6 +57,7 @@ test.serial('clock and disk faults can be injected, confirmed and healed', async
     driftPpm: 0,
     stalled: false,
     writeDelayMs: 0,
+    full: false,
     heldWrites: 0,
   });
   await client.put('k', 'x', { level: 'ALL' });

@@ -1,9 +1,11 @@
 /** The subcommands of `fulcrum chaos` that inject process, clock and disk faults into a node or zone. */
 import { InvalidArgumentError, type Command } from 'commander';
-import { healthText } from '../../../chaos/faults/node-faults.js';
+import type { TargetNode } from '../../../chaos/faults/fault.js';
+import { awaitDiskLevel, healthText, nodeHealth } from '../../../chaos/faults/node-faults.js';
 import { pauseProcess, resumeProcess } from '../../../cluster/processes/signals.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { setClock, setDisk } from '../../adapters/grpc/admin/chaos-client.js';
+import { permanentRefusal } from '../../core/errors.js';
 import type { ChaosState, DiskFault } from '../../ports/chaos.js';
 import type { Credentials } from '../../ports/tls.js';
 import { parseDuration, type ClusterOptions } from '../arguments.js';
@@ -39,18 +41,21 @@ export function addClockAndDiskFaults(chaos: Command): void {
     .addHelpText('after', example('chaos skew n2 +1h', 'chaos skew n2 0 --drift 5%', 'chaos skew n2 0 --json'))
     .action(
       perform((name: string, offsetMs: number, options: SkewOptions, output: Output) =>
-        changeClockOrDisk(name, options, output, (address, credentials) =>
+        changeClockOrDisk(name, options, output, ({ address }, credentials) =>
           setClock(address, { offsetMs, driftPpm: options.drift ?? 0 }, credentials),
         ),
       ),
     );
   addNodeOrZone(chaos.command('disk'))
-    .argument('<state>', 'disk state: "stalled", "healthy", or a delay per write such as 200ms', parseDisk)
-    .description("stall or slow a node's disk; delayed writes stay in memory, unacknowledged")
-    .addHelpText('after', example('chaos disk n2 stalled', 'chaos disk n2 200ms', 'chaos disk n2 healthy --json'))
+    .argument('<state>', 'disk state: "stalled", "full", "healthy", or a delay per write such as 200ms', parseDisk)
+    .description('simulate a stalled, slow or full disk; delayed writes stay in memory, unacknowledged')
+    .addHelpText(
+      'after',
+      example('chaos disk n2 stalled', 'chaos disk n2 200ms', 'chaos disk n2 full', 'chaos disk n2 healthy --json'),
+    )
     .action(
       perform((name: string, fault: DiskFault, options: ClusterOptions, output: Output) =>
-        changeClockOrDisk(name, options, output, (address, credentials) => setDisk(address, fault, credentials)),
+        changeClockOrDisk(name, options, output, (node, credentials) => changeDisk(node, fault, credentials)),
       ),
     );
 }
@@ -68,8 +73,24 @@ function parseDrift(text: string): number {
 }
 
 function parseDisk(text: string): DiskFault {
-  const stalled = text === 'stalled';
-  return { stalled, writeDelayMs: stalled || text === 'healthy' ? 0 : parseDuration(text) };
+  if (['stalled', 'full', 'healthy'].includes(text))
+    return { stalled: text === 'stalled', full: text === 'full', writeDelayMs: 0 };
+  if (/^\d/.test(text)) return { stalled: false, writeDelayMs: parseDuration(text) };
+  throw new InvalidArgumentError('The state must be "stalled", "full", "healthy", or a duration such as 200ms.');
+}
+
+/** Sets the disk fault, and waits until the node has noticed that its disk has become full or has space again. */
+async function changeDisk(node: TargetNode, fault: DiskFault, credentials?: Credentials): Promise<ChaosState> {
+  const before = await nodeHealth(node.address, credentials);
+  const state = await setDisk(node.address, fault, credentials);
+  if (fault.full !== true) {
+    if (before?.full === true) await awaitDiskLevel(node, false);
+  } else if (state.full !== true || !(await awaitDiskLevel(node, true))) {
+    await setDisk(node.address, before ?? parseDisk('healthy'), credentials);
+    const message = `${node.id} did not report a full disk, so the fault was undone. The node must run release 0.4.0 or later, on a file system that reports its size.`;
+    throw permanentRefusal('UNAVAILABLE', message);
+  }
+  return state;
 }
 
 async function pauseNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
@@ -92,12 +113,12 @@ async function changeClockOrDisk(
   name: string,
   options: ClusterOptions,
   output: Output,
-  change: (address: string, credentials: Credentials | undefined) => Promise<ChaosState>,
+  change: (node: TargetNode, credentials: Credentials | undefined) => Promise<ChaosState>,
 ): Promise<void> {
   const selection = await findNodes(name, options);
   const credentials = await clientCredentials(selection.cluster);
-  await forEachNode(selection, output, async ({ id, address }) => {
-    const state = await change(address, credentials);
-    return { document: state, line: `${id}: ${healthText(state) ?? 'clock and disk are healthy'}` };
+  await forEachNode(selection, output, async (node) => {
+    const state = await change(node, credentials);
+    return { document: state, line: `${node.id}: ${healthText(state) ?? 'clock and disk are healthy'}` };
   });
 }

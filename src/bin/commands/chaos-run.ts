@@ -45,7 +45,8 @@ const SCENARIO_FILES = `
 A scenario file has one directive per line (explanations on the right):
   title My own
   policy PC/EC PA/EL                      one run per policy; "each" runs all four
-  workload register counters              register, counters, increments, deletes, sessions, latency, bank
+  workload register counters              register, counters, increments, deletes, sessions, latency, bank,
+                                          large-values
   nodes 3
   zones eu us ap                          actions can name a zone in place of a node
   zone-latency 60ms eu:us=80ms            round trips between zones, or "typical"
@@ -71,7 +72,7 @@ export function addRuns(chaos: Command): void {
       'duration of the run; fault times are scaled to fit (default: from the scenario)',
       wholeNumber(5, SECONDS_MAX),
     )
-    .option('--seed <n>', 'random seed for the workload (default: 7)', wholeNumber(0, 2 ** 31 - 1))
+    .option('--seed <n>', 'random seed for the workload and for bit flips (default: 7)', wholeNumber(0, 2 ** 31 - 1))
     .option('--report <folder>', 'output folder for reports (default: fulcrum-chaos)')
     .addOption(
       new Option(
@@ -160,6 +161,7 @@ function linesOf(report: ReportData, verdicts: string, folder: string, { style }
     verdicts.trimEnd(),
     '',
     summaryOf(report),
+    ...report.spans.flatMap(({ effect }) => effect ?? []),
     ...problems.map(({ title, problem }) => style.warning(`${title}: ${problem}`)),
     (report.held ? style.good : style.bad)(outcomeText(report)),
     `Report: ${shortPath(join(folder, 'report.html'))}`,

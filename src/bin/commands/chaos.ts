@@ -2,7 +2,8 @@
 import type { Command } from 'commander';
 import { ChaosControls } from '../../../chaos/chaos-controls.js';
 import { attachNetwork, readChaosFile, type ChaosFile } from '../../../chaos/chaos-file.js';
-import { healthText, nodeHealth } from '../../../chaos/faults/node-faults.js';
+import { flippedBitsOf, scrubText } from '../../../chaos/faults/bit-flips.js';
+import { nodeHealth } from '../../../chaos/faults/node-faults.js';
 import { toxicText, type Network, type PlacedToxic } from '../../../chaos/network.js';
 import { healAllFaults } from '../../../chaos/heal-cluster.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
@@ -11,10 +12,11 @@ import { permanentRefusal } from '../../core/errors.js';
 import { addCluster, parseDurationOrZero, wholeNumber, type ClusterOptions } from '../arguments.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
 import { zoneLatencyLines, zoneLatencyOf } from '../cluster/zone-latency-report.js';
-import { processesOf } from '../console/node-faults.js';
+import { faultsText, processesOf, targetsOf } from '../console/node-faults.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
+import { addBitFlips } from './chaos-flip-bits.js';
 import { addClockAndDiskFaults, addProcessFaults } from './chaos-nodes.js';
 import { addRuns } from './chaos-run.js';
 
@@ -55,7 +57,9 @@ export function setup(chaos: Command): void {
     .action(perform(nameClient));
   addProcessFaults(chaos);
   addCluster(chaos.command('heal'))
-    .description('remove all faults: restore the network, resume and restart nodes, reset clocks and disks')
+    .description(
+      'remove all faults: restore the network, resume and restart nodes, reset clocks and disks, repair flipped bits',
+    )
     .addHelpText('after', example('chaos heal', 'chaos heal --json'))
     .action(perform(heal));
   addCluster(chaos.command('status'))
@@ -63,6 +67,7 @@ export function setup(chaos: Command): void {
     .addHelpText('after', example('chaos status', 'chaos status --json'))
     .action(perform(status));
   addClockAndDiskFaults(chaos);
+  addBitFlips(chaos);
   addRuns(chaos);
 }
 
@@ -164,20 +169,27 @@ async function heal(options: ClusterOptions, output: Output): Promise<void> {
   const faults = (await network?.toxics()) ?? [];
   const resumed = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'paused');
   const started = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'down');
-  await healAllFaults({ targets: nodes, processes, network, credentials: await clientCredentials(cluster) });
+  const credentials = await clientCredentials(cluster);
+  const scrubbed = await healAllFaults({ targets: targetsOf(cluster), processes, network, credentials });
   const did = [
     faults.length === 0 ? '' : `${faults.length} network fault${faults.length === 1 ? '' : 's'} removed`,
     resumed.length === 0 ? '' : `${resumed.join(', ')} resumed`,
     started.length === 0 ? '' : `${started.join(', ')} started`,
+    ...scrubbed.map((scrub) => `${scrub.node}: ${scrubText(scrub)}`),
   ].filter((part) => part !== '');
   const line = `Cluster ${name} is healed: all nodes are connected`;
-  output.result({ name, healed: faults, resumed, started }, did.length === 0 ? line : `${line} (${did.join('; ')})`);
+  for (const { node } of scrubbed.filter(({ damaged, repaired }) => repaired < damaged))
+    output.warning(`${node} has damaged records without an intact copy. \`fulcrum scrub\` lists their keys.`);
+  output.result(
+    { name, healed: faults, resumed, started, scrubbed },
+    did.length === 0 ? line : `${line} (${did.join('; ')})`,
+  );
 }
 
 async function status(options: ClusterOptions, output: Output): Promise<void> {
   const cluster = await locateCluster(options);
   const processes = processesOf(cluster);
-  const { name, nodes } = cluster.topology;
+  const { name } = cluster.topology;
   const file = readChaosFile(cluster);
   const network = await attachNetwork(cluster);
   const faults = (await network?.toxics()) ?? [];
@@ -185,10 +197,10 @@ async function status(options: ClusterOptions, output: Output): Promise<void> {
   const zoneLatency = zoneLatencyOf(network);
   const credentials = await clientCredentials(cluster);
   const states = await Promise.all(
-    nodes.map(async ({ id, zone, address }) => {
+    targetsOf(cluster).map(async ({ id, zone, address, dataFolder }) => {
       const state = processes.state(id);
       const health = state === 'running' ? await nodeHealth(address, credentials).catch(() => undefined) : undefined;
-      return { id, zone, state, inside: (health === undefined ? undefined : healthText(health)) ?? null };
+      return { id, zone, state, inside: faultsText(health, await flippedBitsOf({ dataFolder })) ?? null };
     }),
   );
   const toxiproxy = file === undefined ? null : { kind: file.kind, url: file.url };

@@ -15,7 +15,7 @@ import { operatorOf } from './admin-operations.js';
 import type { ConsoleTarget } from './console-target.js';
 import { keyStoreOf } from './key-store.js';
 import { linkFaultsOf } from './network-faults.js';
-import { observerOf, processesOf } from './node-faults.js';
+import { observerOf, processesOf, targetsOf } from './node-faults.js';
 import { remoteObserver } from './remote-observer.js';
 import { pinnedCaller } from './single-node-client.js';
 import { savedPolicyOf } from './tour-policy-restore.js';
@@ -82,10 +82,10 @@ async function localAccess(
 ): Promise<Pick<ConsoleCluster, 'observer' | 'processes' | 'links'>> {
   const network = proxyUrl === undefined ? undefined : await Network.attach(proxyUrl, cluster.topology);
   const processes = processesOf(cluster);
-  const target = { targets: cluster.topology.nodes, processes, credentials };
+  const target = { targets: targetsOf(cluster), processes, credentials };
   return {
     observer: observerOf(cluster, credentials),
-    processes: { ...processes, heal: () => healAllFaults({ ...target, network }) },
+    processes: { ...processes, heal: () => healAllFaults({ ...target, network }).then(() => undefined) },
     links: network && linkFaultsOf({ ...target, network }),
   };
 }

@@ -1,6 +1,7 @@
 /** Observes, kills, pauses and restarts local node processes for the console and `fulcrum chaos`. */
-import type { Processes } from '../../../chaos/faults/fault.js';
-import { healthText, nodeHealth } from '../../../chaos/faults/node-faults.js';
+import { bitsText, flippedBitsOf } from '../../../chaos/faults/bit-flips.js';
+import type { Processes, TargetNode } from '../../../chaos/faults/fault.js';
+import { healthText, nodeAmong, nodeHealth } from '../../../chaos/faults/node-faults.js';
 import { awaitLinks } from '../../../cluster/processes/readiness.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { pauseProcess, resumeProcess, killAndWait, stopProcess } from '../../../cluster/processes/signals.js';
@@ -9,6 +10,7 @@ import { runningNode, type RunFile } from '../../../cluster/processes/run-file.j
 import { nodeNamed } from '../../core/cluster-file/topology.js';
 import type { NodeObservation, Observer, ProcessFaults } from '../../console/ports.js';
 import { invalidArgument } from '../../core/errors.js';
+import type { ChaosState } from '../../ports/chaos.js';
 import type { Credentials } from '../../ports/tls.js';
 import { startLocalNode } from '../cluster/node-control.js';
 import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
@@ -28,9 +30,21 @@ export function observerOf(cluster: ClusterFile, credentials?: Credentials): Obs
       // Only nodes started in chaos mode support clock and disk faults.
       const health =
         chaos === true ? await nodeHealth(nodeNamed(cluster.topology, id).address, credentials) : undefined;
-      return health === undefined ? undefined : healthText(health);
+      return faultsText(health, await flippedBitsOf(nodeAmong(targetsOf(cluster), id)));
     },
   };
+}
+
+/** Describes a node's clock and disk faults and its flipped bits, or returns undefined if it has none. */
+export function faultsText(health: ChaosState | undefined, flippedBits: number): string | undefined {
+  const parts = [health && healthText(health), flippedBits === 0 ? undefined : `${bitsText(flippedBits)} flipped`];
+  return parts.filter((part) => part !== undefined).join(', ') || undefined;
+}
+
+/** Returns the nodes for faults, which may change a data folder only if the cluster has chaos enabled. */
+export function targetsOf(cluster: ClusterFile): TargetNode[] {
+  const { nodes, chaos } = cluster.topology;
+  return nodes.map((node) => ({ ...node, dataFolder: chaos === true ? folderOf(cluster, node) : undefined }));
 }
 
 /** Maps a responding node's status to the state that the console displays. */

@@ -1,6 +1,7 @@
 /** Provides a node's clock and store, wrapped for fault injection if the node runs in chaos mode. */
 import { FaultyStore } from '../../adapters/disk/faulty-store.js';
 import { measureSpace, type MeasureSpace } from '../../adapters/disk/free-space.js';
+import { measureAsFull } from '../../adapters/disk/simulated-full-disk.js';
 import { SkewedClock } from '../../adapters/system/skewed-clock.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { CachedClock } from '../../ports/cached-clock.js';
@@ -29,7 +30,7 @@ export function createPlatform(node: string, forChaos: boolean): NodePlatform {
   return {
     clock,
     store: (real) => (disk = new FaultyStore(real, systemClock)),
-    measureSpace,
+    measureSpace: (folder) => (disk?.fault.full === true ? measureAsFull : measureSpace)(folder),
     chaos: {
       state: () => ({
         node,
@@ -37,6 +38,7 @@ export function createPlatform(node: string, forChaos: boolean): NodePlatform {
         driftPpm: clock.driftPpm,
         stalled: disk?.fault.stalled ?? false,
         writeDelayMs: disk?.fault.writeDelayMs ?? 0,
+        full: disk?.fault.full ?? false,
         heldWrites: disk?.heldWrites ?? 0,
       }),
       setClock: (fault) => clock.set(fault),

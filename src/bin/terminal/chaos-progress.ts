@@ -34,12 +34,12 @@ export class ChaosProgress implements RunWatcher {
     else this.output.note(this.output.noteStyle.dim(`  ${PHASE_LINES[phase]} …`));
   }
 
-  span({ title, problem }: Span, what: 'begins' | 'confirmed' | 'ends'): void {
+  span({ title, problem, effect }: Span, what: 'begins' | 'confirmed' | 'ends'): void {
     if (what === 'begins') this.#faults.add(title);
     if (what === 'ends') this.#faults.delete(title);
     if (this.#bar !== undefined) return;
     const { warning, dim } = this.output.noteStyle;
-    const text = what === 'confirmed' ? dim('took effect') : what;
+    const text = (what === 'confirmed' ? dim('took effect') : what) + (effect === undefined ? '' : `: ${effect}`);
     this.output.note(`  ${this.#clock()}  ${title} ${text}${problem === undefined ? '' : ` ${warning(problem)}`}`);
   }
 

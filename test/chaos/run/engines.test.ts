@@ -27,6 +27,8 @@ test('scenarios that Cassandra does not support are rejected, naming the unsuppo
     'bridge',
     'clock-ahead',
     'come-and-go',
+    'flipped-bits',
+    'full-disk',
     'old-disk',
     'policy-change',
     'power-cut',
@@ -35,5 +37,7 @@ test('scenarios that Cassandra does not support are rejected, naming the unsuppo
   ]);
   const run = runScenario(scenarios.get('power-cut')!, { engine: 'cassandra', policy: 'PC/EC', seed: 1 });
   await t.throwsAsync(run, { code: 'INVALID_ARGUMENT', message: /uses power-cut/ });
+  t.throws(() => assertScenarioSupported('cassandra', scenarios.get('flipped-bits')!), { message: /uses flip-bits/ });
+  t.throws(() => assertScenarioSupported('cassandra', scenarios.get('full-disk')!), { message: /uses full-disk/ });
   t.throws(() => assertScenarioSupported('cassandra', scenarios.get('bridge')!), { message: /needs 5 nodes/ });
 });

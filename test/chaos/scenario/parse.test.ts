@@ -48,6 +48,8 @@ test('every scenario action is parsed with its arguments', (t) => {
     ['power-cut n1', { kind: 'power-cut', node: 'n1' }],
     ['lose-disk n2', { kind: 'lose-disk', node: 'n2' }],
     ['rollback-disk n2', { kind: 'rollback-disk', node: 'n2' }],
+    ['full-disk n2', { kind: 'full-disk', node: 'n2' }],
+    ['flip-bits n2 20', { kind: 'flip-bits', node: 'n2', bits: 20 }],
     ['add', { kind: 'add' }],
     ['remove n1', { kind: 'remove', node: 'n1' }],
     ['replace n3', { kind: 'replace', node: 'n3' }],
@@ -58,7 +60,7 @@ test('every scenario action is parsed with its arguments', (t) => {
     ['policy PA/EL', { kind: 'policy', policy: 'PA/EL' }],
   ] as const;
   for (const [written, action] of actions)
-    t.deepEqual(parse(`${HEAD}at 1s ${written}`).steps[0]?.action, action, written);
+    t.deepEqual(parse(`${HEAD}workload large-values\nat 1s ${written}`).steps[0]?.action, action, written);
 });
 
 test('a scenario line with "every" expands into one step per repetition', (t) => {
@@ -90,6 +92,10 @@ test('a scenario parse error names the file, the line and the problem', (t) => {
     [`${HEAD}at 1s for ever kill n1`, /:3: "for" takes a time such as 10s, not "ever"/],
     [`${HEAD}at 1s for 2s heal`, /:3: "heal" has no duration/],
     [`${HEAD}at 1s skew n1 1h`, /:3: invalid action "skew n1 1h"\. Usage: skew n1 \+1h/],
+    ...['', '0', '1.5', '-1', '100001', '2 3'].map(
+      (bits) => [`${HEAD}at 1s flip-bits n1 ${bits}`, /:3: .*Usage: flip-bits n1 20, with 1 to 100000 bits/] as const,
+    ),
+    [`${HEAD}at 1s flip-bits n1 5`, /:3: .*add large-values to the "workload" line/],
     [`${HEAD}at 1s policy strong`, /:3: .*policy PA\/EC, one of PC\/EC/],
     [`${HEAD}at 61s heal`, /:3: the step begins after the end of the run, which is at 60s/],
     [`${HEAD}from 1s every 2s pause n1`, /:3: invalid "from" line\. Usage: from 10s to 50s every 4s for 2s ACTION/],

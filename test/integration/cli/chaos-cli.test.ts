@@ -64,6 +64,22 @@ test.serial('chaos injects, lists and heals network, process, clock and disk fau
   if (toxiproxy?.kind !== 'given') await t.throwsAsync(fetch(`${toxiproxy?.url}/version`));
 });
 
+test.serial('chaos flips bits and fills a disk, lists both faults and heals them', async (t) => {
+  const fulcrum = cliIn(await workFolder(t));
+  await fulcrum('up', '--chaos', '--detach', '--nodes', '2', ...(await ownPorts()));
+  await fulcrum('put', 'large', 'x'.repeat(600), '--level', 'ALL');
+  // The command waits for the checkpoint that writes the value to a value file.
+  const flipped = await fulcrum('chaos', 'flip-bits', 'n1', '1', '--any-key', '--json');
+  t.like(JSON.parse(flipped.out), { node: 'n1', bits: 1, flipped: [{ key: 'large' }] });
+  t.like(await fulcrum('chaos', 'disk', 'n1', 'full'), { code: 0, out: 'n1: disk full\n' });
+  t.regex((await fulcrum('put', 'key', 'value')).err, /the disk is full on n1/);
+  t.regex((await fulcrum('chaos', 'status')).out, /n1 running, disk full, 1 bit flipped/);
+
+  t.regex((await fulcrum('chaos', 'heal')).out, /n1: a scrub repaired 1 of 1 damaged record\)/);
+  t.regex((await fulcrum('chaos', 'status')).out, /n1 running\n/);
+  t.like(await fulcrum('put', 'key', 'value'), { code: 0 });
+});
+
 test.serial('network and clock faults fail on a cluster without proxies, and suggest up --chaos', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
@@ -76,6 +92,9 @@ test.serial('network and clock faults fail on a cluster without proxies, and sug
   const skewed = await fulcrum('chaos', 'skew', 'n1', '+1h');
   t.is(skewed.code, 2);
   t.regex(skewed.err, /fault injection is not enabled.*up --chaos/);
+  const flipped = await fulcrum('chaos', 'flip-bits', 'n1', '1');
+  t.is(flipped.code, 2);
+  t.regex(flipped.err, /only in a local Fulcrum cluster with chaos enabled.*up --chaos/);
   t.regex((await fulcrum('up', '--chaos', '--detach')).err, /is already running without proxies/);
   t.is((await fulcrum('chaos', 'pause', 'n2')).code, 0);
   t.is((await fulcrum('chaos', 'heal')).code, 0);

@@ -34,11 +34,11 @@ export function chaosHandlers(chaos: NodeChaos | undefined): Record<string, Unty
       node.setClock({ offsetMs, driftPpm });
       return undefined;
     }),
-    SetDisk: handler((node, { stalled, writeDelayMs }) => {
+    SetDisk: handler((node, { stalled, writeDelayMs, full }) => {
       if (!isWithin(writeDelayMs, WRITE_DELAY_MS_MAX) || writeDelayMs < 0) {
         return `write_delay_ms is from 0 to ${WRITE_DELAY_MS_MAX}`;
       }
-      node.setDisk({ stalled, writeDelayMs });
+      node.setDisk({ stalled, writeDelayMs, full });
       return undefined;
     }),
   };
