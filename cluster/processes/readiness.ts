@@ -103,8 +103,8 @@ interface AwaitLinksOptions {
 }
 
 /**
- * Waits until all responding nodes are connected to each other, so that requests at level ALL can succeed. Readiness is
- * not enough, because it only requires a majority. Returns false on timeout.
+ * Waits until all responding nodes are connected to each other, so that requests at level ALL can succeed. Readiness
+ * covers only a node's own links after its start, and before 0.4.0 only a majority. Returns false on timeout.
  */
 export async function awaitLinks(
   nodes: readonly LinkedNode[],

@@ -11,6 +11,7 @@ import { nodeNamed } from '../../core/cluster-file/topology.js';
 import type { NodeObservation, Observer, ProcessFaults } from '../../console/ports.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { ChaosState } from '../../ports/chaos.js';
+import { majority } from '../../core/level.js';
 import type { Credentials } from '../../ports/tls.js';
 import { startLocalNode } from '../cluster/node-control.js';
 import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
@@ -52,11 +53,15 @@ export function shownOf({
   ready,
   phase,
   joining,
-}: Pick<ProcessStatus, 'ready' | 'phase' | 'joining'>): NodeObservation['state'] {
+  peers,
+}: Pick<ProcessStatus, 'ready' | 'phase' | 'joining' | 'peers'>): NodeObservation['state'] {
   if (joining === true) return 'joining';
   if (phase === 'in doubt' || phase === 'learning') return 'learning';
   if (phase === 'catching up') return 'starting';
-  return ready ? 'up' : 'not-ready';
+  if (ready) return 'up';
+  // A voter that reaches a majority is not cut off: it has just started, and waits for its other links.
+  const reached = peers.filter(({ reachable }) => reachable).length + 1;
+  return phase === 'voting' && reached >= majority(peers.length + 1) ? 'starting' : 'not-ready';
 }
 
 export function processesOf(cluster: ClusterFile): Processes & Omit<ProcessFaults, 'heal'> {

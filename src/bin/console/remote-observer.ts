@@ -19,7 +19,7 @@ async function observe(pool: AdminPool, { id, address }: ConsoleNode): Promise<N
   try {
     const { node, ready, members, peers } = await pool.at(address).status(TIMEOUT_MS);
     if (node !== id) return silent(`${node} answers at this address`);
-    const state = shownOf({ ready, phase: members.phase, joining: !members.nodes.includes(id) });
+    const state = shownOf({ ready, phase: members.phase, joining: !members.nodes.includes(id), peers });
     const reason = ready ? undefined : members.reason || 'the node cannot reach a majority';
     return { id, pid: null, state, reason, peers };
   } catch (error) {
