@@ -1,10 +1,11 @@
 /** The scenario or seed that detects each planted bug. */
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
+import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 
 /** The scenario that must catch each bug. The test suite checks every entry. */
 export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
-  ...Object.fromEntries(DAMAGE_MUTANTS.map(({ name, caughtBy }) => [name, caughtBy])),
+  ...Object.fromEntries([...DAMAGE_MUTANTS, ...FULL_DISK_MUTANTS].map(({ name, caughtBy }) => [name, caughtBy])),
   'adopting by version': 'adopt',
   'fast read by version': 'D2',
   'an increment replayed with the latest result': 'increment replay',

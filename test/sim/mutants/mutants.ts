@@ -2,6 +2,7 @@
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { ENABLING_MUTANTS } from './enabling-mutants.js';
 import { FIRST_WRITE_MUTANTS } from './first-write-mutants.js';
+import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
 import { LOG_MUTANTS } from './log-mutants.js';
 import { MEMBER_MUTANTS } from './member-mutants.js';
 import type { Mutant } from './mutant.js';
@@ -145,6 +146,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ENABLING_MUTANTS,
   ...LOG_MUTANTS,
   ...DAMAGE_MUTANTS,
+  ...FULL_DISK_MUTANTS,
   ...SCAN_MUTANTS,
   ...ZONE_MUTANTS,
   ...TRANSACTION_MUTANTS,

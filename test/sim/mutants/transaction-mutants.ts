@@ -90,8 +90,8 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     name: 'a windowless state without the intent',
     scenario: 'S4',
     file: 'adapters/wire/state-codec',
-    find: '(bytes[FLAGS_AT] & HAS_INTENT)',
-    by: '0',
+    find: '(HAS_INTENT | DAMAGED)',
+    by: 'DAMAGED',
   },
   {
     name: 'a write that ignores the intent',

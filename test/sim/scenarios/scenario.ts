@@ -31,6 +31,7 @@
  *     damage n1, damage n1 cached            destroy the stored content of x, and restart the node unless `cached`
  *     damaged => n1 n2, reverted n1 => 1     list the disks on which x is damaged; count a node's reverted keys
  *     s: scrub via n1                        the outcome is `1 damaged, 1 repaired`
+ *     space full n1 n2, space ok n1          set the level of free disk space
  *     copy-disk n3                           take a disk snapshot
  *     old-disk n3, empty-disk n3             restore the snapshot, or wipe the disk, while the node is down
  *     members => n1 voting, n2 learning      check each member's status; `machines` includes removed nodes
@@ -45,6 +46,7 @@
  * After a request, the cluster runs until the reply arrives or `MOMENT_MS` passes, and then for another 10 ms.
  */
 import { makeOperation, readsState, type Expectation } from '../../../src/core/register/operation.js';
+import type { DiskLevel } from '../../../src/core/disk-space.js';
 import { ALL_RIGHTS } from '../../../src/core/permissions.js';
 import { isPolicy, formOf, type Policy } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
@@ -245,6 +247,9 @@ class Scenario {
       case 'start':
         for (const name of words) if (name !== 'meanwhile') this.#cluster.node(name).start();
         if (!words.includes('meanwhile')) this.#run(1_300);
+        return true;
+      case 'space':
+        for (const name of words.slice(1)) this.#cluster.node(name).space.level = words[0] as DiskLevel;
         return true;
       case 'clock':
         this.#setClock(words);

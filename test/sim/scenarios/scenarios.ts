@@ -3,6 +3,7 @@ import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
 import { FIRST_WRITE_SCENARIOS } from './first-write-scenarios.js';
 import { DAMAGE_SCENARIOS } from './damage-scenarios.js';
+import { FULL_DISK_SCENARIOS } from './full-disk-scenarios.js';
 import { HANDOVER_SCENARIOS } from './handover-scenarios.js';
 import { SCAN_SCENARIOS } from './scan-scenarios.js';
 import { LOG_SCENARIOS } from './log-scenarios.js';
@@ -288,6 +289,7 @@ export const SINGLE_KEY_SCENARIOS: readonly DirectedScenario[] = [
   ...FIRST_WRITE_SCENARIOS,
   ...LOG_SCENARIOS,
   ...DAMAGE_SCENARIOS,
+  ...FULL_DISK_SCENARIOS,
   ...SCAN_SCENARIOS,
   ...MAINTENANCE_SCENARIOS,
 ];
