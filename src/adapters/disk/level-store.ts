@@ -135,6 +135,7 @@ class LevelStore implements ProvisionalStore {
     this.#writer = new LevelWriter(database);
     this.#values = new ValueFiles(folder, options.valueFileBytes);
     this.#valueReader = new ValueReader(this.#values);
+    this.#valueReader.isStrict = true;
     this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
     this.#mayStartHeaders = typeof recordHeaders === 'function' ? recordHeaders : () => false;
     const write: MakeWrite = (make) => this.#queued(make);
@@ -155,6 +156,7 @@ class LevelStore implements ProvisionalStore {
     const { folder, compaction, valueFiles, onVerified, writeBufferBytes = WRITE_BUFFER_BYTES } = this.#options;
     const [database, values] = [this.#database, this.#values];
     await this.#opened.confirm();
+    this.#valueReader.isStrict = false;
     await values.deleteUnlisted();
     const write: MakeWrite = (make) => this.#queued(make);
     const collector = new ValueCollector({

@@ -17,6 +17,18 @@ export class TruncatedLog extends FulcrumError {
   }
 }
 
+/** Reports logged writes that build on a damaged record, of which no other node has a copy. */
+export class UnreplayableWrites extends FulcrumError {
+  /** @param marker - The file with which an operator accepts the loss. */
+  constructor(keys: readonly string[], marker: string) {
+    const message =
+      `The write-ahead log has writes to ${keys.length} key(s), such as ${JSON.stringify(keys[0])}, whose stored records ` +
+      'are damaged or in a missing value file, and no other node has a copy. Nothing was changed. Put back any missing ' +
+      `files. To start without the values of those keys, create the empty file ${marker} and start the node again.`;
+    super({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
+  }
+}
+
 /** Creates the error for damage that an earlier process recorded. */
 export function damagedBefore(message: string): DamagedStore {
   return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
@@ -24,7 +36,8 @@ export function damagedBefore(message: string): DamagedStore {
 
 /** Creates the error for a store or folder that failed to open. The data is unchanged. */
 export function openFailure(folder: string, cause: unknown): FulcrumError {
-  if (cause instanceof DamagedStore || cause instanceof TruncatedLog) return cause;
+  if (cause instanceof DamagedStore || cause instanceof TruncatedLog || cause instanceof UnreplayableWrites)
+    return cause;
   if (isDamage(cause)) {
     const message = `The store in ${folder} is damaged: ${innermostMessage(cause)}. It was not opened, and nothing in it was changed.`;
     return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });

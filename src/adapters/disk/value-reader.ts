@@ -22,7 +22,11 @@ const POOL_READS_MAX = 8;
 
 const readInPool = promisify(read);
 
+type Location = EntryLocation & { readonly hasHeader?: boolean };
+
 export class ValueReader {
+  /** Makes an unreadable sector fail the call. A start sets it, so that a transient error cannot affect the WAL's replay. */
+  isStrict = false;
   #slowShare = 0;
   #reads = 0;
 
@@ -32,7 +36,7 @@ export class ValueReader {
   ) {}
 
   /** Returns the unverified entry at each location, or undefined if its file is missing, too short or unreadable there. */
-  async read(locations: readonly (EntryLocation | undefined)[]): Promise<(Buffer | undefined)[]> {
+  async read(locations: readonly (Location | undefined)[]): Promise<(Buffer | undefined)[]> {
     const entries = new Array<Buffer | undefined>(locations.length);
     const deferred: (() => Promise<void>)[] = [];
     let blockedMs = 0;
@@ -42,15 +46,17 @@ export class ValueReader {
       if (fd === undefined) continue;
       const { length, offset } = location!;
       const entry = Buffer.allocUnsafe(length);
+      // Without a header, damage costs the whole store, which a read error does not justify.
+      const onError = this.isStrict || location!.hasHeader === false ? rethrow : nothingRead;
       if (this.#slowShare > SLOW_SHARE_MAX && ++this.#reads % PROBE_PERIOD !== 0) {
         deferred.push(async () => {
-          const bytesRead = await readInPool(fd, entry, 0, length, offset).then((done) => done.bytesRead, nothingRead);
+          const bytesRead = await readInPool(fd, entry, 0, length, offset).then((done) => done.bytesRead, onError);
           if (bytesRead === length) entries[index] = entry;
         });
         continue;
       }
       const startedMs = this.monotonicMs();
-      if (readNow(fd, entry, offset) === length) entries[index] = entry;
+      if (readNow(fd, entry, offset, onError) === length) entries[index] = entry;
       const tookMs = this.monotonicMs() - startedMs;
       this.#slowShare += SMOOTHING * (Number(tookMs > SLOW_READ_MS) - this.#slowShare);
       if ((blockedMs += tookMs) > STEP_MS) blockedMs = await nextIteration(0);
@@ -64,12 +70,16 @@ export class ValueReader {
   }
 }
 
-function readNow(fd: number, entry: Buffer, offset: number): number {
+function readNow(fd: number, entry: Buffer, offset: number, onError: (error: unknown) => number): number {
   try {
     return readSync(fd, entry, 0, entry.length, offset);
   } catch (error) {
-    return nothingRead(error);
+    return onError(error);
   }
+}
+
+function rethrow(error: unknown): never {
+  throw error;
 }
 
 /** A sector that the disk cannot read damages its entries. Any other error fails the whole call. */

@@ -10,7 +10,7 @@ import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
 import { requireSpaceToReopen, storeWaitingForSpace, walWaitingForSpace } from '../../adapters/disk/space-waits.js';
 import { ReopeningStore } from '../../adapters/disk/reopening-store.js';
-import { openFailure, TruncatedLog } from '../../adapters/disk/store-failures.js';
+import { openFailure, TruncatedLog, UnreplayableWrites } from '../../adapters/disk/store-failures.js';
 import {
   METADATA_ENTRIES_MAX,
   decodeMetadata,
@@ -76,14 +76,16 @@ export async function openNodeStore({
   const first = await openProvisionalStore(levelOptions);
   const requireSpace = space && ((): Promise<void> => requireSpaceToReopen(space, storeFolder));
   const store = new ReopeningStore(first, { folder: storeFolder, reopen: () => reopen(levelOptions), requireSpace });
-  const confirmStore = async (end: WalEnd): Promise<void> => {
+  const confirmStore = async (end: WalEnd, unreplayed: readonly string[]): Promise<void> => {
     if (end === 'truncated' && isOnlyCopy && !exists(marker)) throw new TruncatedLog(logFolder, marker);
+    if (unreplayed.length > 0 && isOnlyCopy && !exists(marker)) throw new UnreplayableWrites(unreplayed, marker);
     if (end !== 'intact') options.log.warn({ folder: logFolder }, WAL_WARNINGS[end]);
     await first.confirm();
     // The marker must not accept a later loss too.
     if (isOnlyCopy) await rm(marker, { force: true });
   };
-  const confirm: WalStoreOptions['confirm'] = (end, done) => void confirmStore(end).then(() => done(null), done);
+  const confirm: WalStoreOptions['confirm'] = (end, done, unreplayed = []) =>
+    void confirmStore(end, unreplayed).then(() => done(null), done);
   let files: WalDisk | undefined;
   try {
     files = await openLogFiles(logFolder);

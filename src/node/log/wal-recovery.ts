@@ -2,6 +2,7 @@
 import { hashText } from '../../core/hash.js';
 import type { OnFatal } from '../../core/invariants.js';
 import { PayloadReader } from '../../core/log/payload.js';
+import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
@@ -17,7 +18,8 @@ import { PendingChanges } from './pending-changes.js';
 import { StoreRetries } from './store-retries.js';
 import { WriteAheadLog, type Checkpoint, type WalEnd } from './write-ahead-log.js';
 
-type Confirm = (end: WalEnd, done: (refusal: Error | null) => void) => void;
+/** `unreplayed` has the keys whose logged writes were applied to a damaged record, so that only their ballots are kept. */
+type Confirm = (end: WalEnd, done: (refusal: Error | null) => void, unreplayed?: readonly string[]) => void;
 
 const proceed: Confirm = (_end, done) => done(null);
 
@@ -74,18 +76,19 @@ function recover(
   } catch (error) {
     return done(error instanceof Error ? error : new Error(String(error)));
   }
-  replay(batches, checkpoint, options, (pending) => {
+  replay(batches, checkpoint, options, (pending, unreplayed) => {
     if (pending instanceof Error) return done(pending);
     store.metadata('log', FLUSHED, '', 1, (error, [entry]) => {
       if (error !== null) return done(error);
       const isStoreAhead = entry !== undefined && flushedFrom(entry.bytes) > log.durable;
-      confirm(isStoreAhead ? 'truncated' : hasSegments ? log.end : 'torn', (refusal) => {
+      const confirmed = (refusal: Error | null): void => {
         if (refusal !== null) return done(refusal);
         loadDerivedState(options, checkpoint, batches, isStoreAhead, (derived) => {
           const retries = new StoreRetries(options.clock, options.log);
           done(derived instanceof Error ? derived : new WalStore({ ...options, ...derived, log, pending, retries }));
         });
-      });
+      };
+      confirm(isStoreAhead ? 'truncated' : hasSegments ? log.end : 'torn', confirmed, unreplayed);
     });
   });
 }
@@ -109,7 +112,7 @@ function replay(
   batches: readonly LoggedBatch[],
   { id }: Checkpoint,
   { store, frames, codec }: WalStoreOptions,
-  done: (replayed: PendingChanges | Error) => void,
+  done: (replayed: PendingChanges | Error, unreplayed?: readonly string[]) => void,
 ): void {
   const pending = new PendingChanges(codec, hashText(id));
   const framed = batches.flatMap((batch) => batch.frames);
@@ -127,6 +130,8 @@ function replay(
       for (const bytes of ofBatch) pending.add({ records: frames!.replay(bytes, recordOf), metadata: [] });
       pending.add({ records: changed, metadata });
     }
-    done(pending);
+    const isUnreplayed = (key: string): boolean =>
+      isDamaged(behind.get(key)) && isDamaged(pending.record(key) ?? undefined);
+    done(pending, keys.filter(isUnreplayed));
   });
 }

@@ -6,19 +6,28 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { Level } from 'level';
-import { openLevelStore, type LevelStoreOptions } from '../../../src/adapters/disk/level-store.js';
+import {
+  openLevelStore,
+  openProvisionalStore,
+  type LevelStoreOptions,
+} from '../../../src/adapters/disk/level-store.js';
 import { LevelWriter } from '../../../src/adapters/disk/level-writer.js';
 import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
-import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
+import { DamagedStore, UnreplayableWrites } from '../../../src/adapters/disk/store-failures.js';
 import { pointerIn } from '../../../src/adapters/disk/value-pointer.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
+import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { encodeState, readState } from '../../../src/adapters/wire/state-codec.js';
 import { headerOf, isDamaged } from '../../../src/core/register/damaged-record.js';
+import { makeOperation } from '../../../src/core/register/operation.js';
+import { applyOwnerWrite } from '../../../src/core/register/owner-path.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
+import { replayOf } from '../../../src/node/replica/owner-path.js';
 import type { Store } from '../../../src/ports/store.js';
 import { ballotAt, plain, recordOf, TIME, windowOf } from '../../conformance/records.js';
 import { list, read, scan, write } from '../../conformance/store-calls.js';
 import { until } from '../../until.js';
+import { openedNodeStore } from './opened-node-store.js';
 
 const root = mkdtempSync(join(tmpdir(), 'fulcrum-damaged-values-'));
 test.after.always(() => rmSync(root, { recursive: true, force: true }));
@@ -199,10 +208,13 @@ test.serial('a changed pointer, or the pointer of another key, is an error', asy
   for (const bytes of changed) t.throws(() => pointerIn('expiring', bytes), { instanceOf: CodecError });
 });
 
-test.serial('an unreadable sector damages a record, and any other read error fails the call', async (t) => {
-  const { readSync } = fs;
-  t.teardown(() => (Object.assign(fs, { readSync }), syncBuiltinESMExports()));
-  await using(await filled(), {}, async (store) => {
+test.serial(
+  'an unreadable sector is damage only in a running store with headers; other errors fail the call',
+  async (t) => {
+    const { readSync } = fs;
+    t.teardown(() => (Object.assign(fs, { readSync }), syncBuiltinESMExports()));
+    const provisional = await openProvisionalStore({ folder: await filled() });
+    const [running, old] = [await open(await filled()), await open(await filled(OLD_FORMAT), OLD_FORMAT)];
     const failWith = (code: string) => {
       fs.readSync = () => {
         throw Object.assign(new Error(code), { code });
@@ -210,11 +222,65 @@ test.serial('an unreadable sector damages a record, and any other read error fai
       syncBuiltinESMExports();
     };
     failWith('EIO');
-    t.true(isDamaged((await read(store, ['expiring']))[0]));
+    t.true(isDamaged((await read(running, ['expiring']))[0]));
+    for (const store of [provisional, old])
+      await t.throwsAsync(read(store, ['expiring']), { message: /could not be read/ });
     failWith('ENOMEM');
-    await t.throwsAsync(read(store, ['expiring']), { message: /could not be read/ });
-  });
-});
+    await t.throwsAsync(read(running, ['expiring']), { message: /could not be read/ });
+    Object.assign(fs, { readSync });
+    syncBuiltinESMExports();
+    for (const store of [provisional, running, old]) await store.close();
+  },
+);
+
+test.serial(
+  'without a peer, a logged write on a missing record stops the start until the loss is accepted',
+  async (t) => {
+    const [live, folder] = [mkdtempSync(join(root, 'live-')), mkdtempSync(join(root, 'killed-'))];
+    const start = (at: string, isOnlyCopy = true) =>
+      openedNodeStore(at, { recordHeaders: () => true, frames: replayOf(replicationCodec), isOnlyCopy });
+    const [key, parent] = ['compressed', RECORDS['compressed']!];
+    const first = await start(live);
+    await putAll(first);
+    await first.close();
+    const put = { kind: 'put', value: noise('new'), encoding: 'bytes', ttlMs: 0, expect: null } as const;
+    const [operation, context] = [
+      makeOperation(ballotAt(60), 'consensus', put),
+      { now: TIME, windowSize: 8, lifetime: 1e6 },
+    ];
+    const { record } = applyOwnerWrite(parent, operation, context)!;
+    const bytes = replicationCodec.pack({
+      context,
+      messages: [{ kind: 'ownerWrite', key, parent: parent.accepted, operation }],
+    });
+    const second = await start(live);
+    await new Promise((done) =>
+      second.write({ frames: [{ bytes, changes: [{ key, record }] }], records: [], metadata: [] }, done),
+    );
+    cpSync(live, folder, { recursive: true });
+    await second.close();
+
+    const file = firstFile(join(folder, 'store'));
+    const content = readFileSync(file);
+    rmSync(file);
+    await t.throwsAsync(start(folder), { instanceOf: UnreplayableWrites, message: /"compressed".*accept-loss/ });
+    const readAfter = async (prepare: (copy: string) => void, isOnlyCopy?: boolean) => {
+      const copy = mkdtempSync(join(root, 'copy-'));
+      cpSync(folder, copy, { recursive: true });
+      prepare(copy);
+      const store = await start(copy, isOnlyCopy);
+      const [found] = await read(store, [key]);
+      await store.close();
+      return Buffer.from(encodeRecord(found!));
+    };
+    t.deepEqual(
+      await readAfter((copy) => writeFileSync(firstFile(join(copy, 'store')), content)),
+      Buffer.from(encodeRecord(record)),
+    );
+    t.deepEqual(await readAfter((copy) => writeFileSync(join(copy, 'accept-loss'), '')), headerBytes(record));
+    t.deepEqual(await readAfter(() => undefined, false), headerBytes(record));
+  },
+);
 
 test.serial('the collector keeps a damaged file until its damaged records are replaced', async (t) => {
   const folder = await filled();
