@@ -102,7 +102,7 @@ test('spacing, comments and line ends do not change a scenario', (t) => {
     const lines = [
       'title T',
       'zones ZONE',
-      'workload register',
+      'workload register large-values',
       ...steps.map(([second, action]) => `at ${second}s ${action}`),
     ];
     const scenario = parseScenario('s', lines.map((line) => line.replaceAll(' ', gap) + ending).join(''));
