@@ -36,7 +36,7 @@ export function replayOnDamaged(
   );
 }
 
-/** Whether the record that replaces a damaged one has an older value, so that the damaged value is gone for good. */
+/** Whether the record that replaces a damaged one has an older value, so that the damaged value is lost. */
 export function revertsValue(damaged: ReplicaRecord, { state }: ReplicaRecord): boolean {
   if (state === null) return false;
   const [lost, kept] = [damaged.state!.version, state.version];

@@ -41,7 +41,7 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
   #savedMs = 0;
   #pass: ScrubPass | undefined;
   readonly #reports = new Set<Report>();
-  /** Set for good, because a compaction can copy the damage into a table with valid checksums. */
+  /** Never cleared, because a compaction can copy the damage into a table with valid checksums. */
   #storeDamage: ScrubFailure | undefined;
 
   stats(): ScrubStats {

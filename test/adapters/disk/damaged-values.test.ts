@@ -330,7 +330,8 @@ test.serial('a crash after any write of a conversion leaves no old pointer unmar
     await commit.call(this);
     cpSync(folder, cuts[cuts.push(mkdtempSync(join(root, 'cut-'))) - 1]!, { recursive: true });
   };
-  await converted(folder);
+  // One opening suffices for the three writes. More could start a compaction while the folder is copied.
+  await using(folder, compacting(), () => until(() => cuts.length >= 3));
   await using(folder, { recordHeaders: 'remove' }, async () => undefined);
   LevelWriter.prototype.commit = commit;
   const seen = new Set<string>();

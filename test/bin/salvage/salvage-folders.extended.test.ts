@@ -222,7 +222,7 @@ test('damage in different keys of three nodes loses nothing', async (t) => {
   t.deepEqual([[...result.listed], result.ranges], [[], []]);
 });
 
-test('one intact folder of three vouches for no key', async (t) => {
+test('one intact folder of three confirms no key', async (t) => {
   const { folders, expected } = await cluster(t, NODES);
   const result = await salvage(folders[0]!);
   t.deepEqual([result.listed.size, result.ranges], [expected.size, [{ from: null, to: null }]]);
@@ -250,7 +250,7 @@ for (const [title, entry] of Object.entries({
     logs: { n1: '1'.repeat(16) },
   }),
 }))
-  test(`a folder vouches for no key if ${title}`, async (t) => {
+  test(`a folder confirms no key if ${title}`, async (t) => {
     const [n1, n2] = (await emptyNodes(t, NODES)) as [string, string];
     await writeBatches(n1, [put('a', 'value', 1)]);
     await writeBatches(n2, [put('a', 'value', 1), metadata(entry)]);
