@@ -330,8 +330,9 @@ test.serial('a crash after any write of a conversion leaves no old pointer unmar
     await commit.call(this);
     cpSync(folder, cuts[cuts.push(mkdtempSync(join(root, 'cut-'))) - 1]!, { recursive: true });
   };
-  // One opening suffices for the three writes. More could start a compaction while the folder is copied.
-  await using(folder, compacting(), () => until(() => cuts.length >= 3));
+  // Repeated openings could start a compaction while the folder is copied.
+  const isConverted = async () => cuts.length > 0 && (await formatOf(cuts.at(-1)!)).join() === '5,false,f1';
+  await using(folder, compacting(), () => until(isConverted));
   await using(folder, { recordHeaders: 'remove' }, async () => undefined);
   LevelWriter.prototype.commit = commit;
   const seen = new Set<string>();
