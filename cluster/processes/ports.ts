@@ -66,13 +66,19 @@ export async function nextFreePort(from: number, except: ReadonlySet<number>, ho
 export async function portsForNewNode(
   others: readonly Pick<NodeTopology, 'address' | 'http'>[],
   host: string,
+  mayUse: (freePort: number) => boolean = () => true,
 ): Promise<{ readonly grpc: number; readonly http: number }> {
   const portsOf = (addresses: readonly string[]): number[] =>
     addresses.map((one) => parseAddress(one)!).flatMap((one) => (one.host === host ? [one.port] : []));
   const [grpcs, https] = [portsOf(others.map(({ address }) => address)), portsOf(others.map(({ http }) => http))];
   const taken = new Set([...grpcs, ...https]);
-  const next = (ports: readonly number[], first: number): Promise<number> =>
-    nextFreePort(ports.length === 0 ? first : Math.max(...ports) + 1, taken, host);
+  const next = async (ports: readonly number[], first: number): Promise<number> => {
+    for (;;) {
+      const port = await nextFreePort(ports.length === 0 ? first : Math.max(...ports) + 1, taken, host);
+      taken.add(port);
+      if (mayUse(port)) return port;
+    }
+  };
   const grpc = await next(grpcs, GRPC_PORT_FIRST);
   return { grpc, http: await next(https, HTTP_PORT_FIRST) };
 }

@@ -104,3 +104,11 @@ test('a new node gets the next ports on its host, or the defaults if it is the f
   const elsewhere = await portsForNewNode(others, '127.0.0.2');
   t.true(elsewhere.grpc >= 7_401 && elsewhere.grpc < first && elsewhere.http >= 7_501);
 });
+
+test('a new node gets two different ports, and none that the caller rejects', async (t) => {
+  const first = await randomPortRange(8);
+  const others = [{ address: `127.0.0.1:${first}`, http: `127.0.0.1:${first + 1}` }];
+  t.deepEqual(await portsForNewNode(others, '127.0.0.1'), { grpc: first + 2, http: first + 3 });
+  const skipping = await portsForNewNode(others, '127.0.0.1', (port) => port !== first + 2);
+  t.deepEqual(skipping, { grpc: first + 3, http: first + 4 });
+});

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { connect as dial } from 'node:net';
 import { once } from 'node:events';
 import { dirname, join, resolve } from 'node:path';
-import { portsForNewNode } from '../../../cluster/processes/ports.js';
+import { claimPort, isInRandomRange, portsForNewNode } from '../../../cluster/processes/ports.js';
 import { CERTIFICATE_FILES } from '../../adapters/cluster-file/certificate-files.js';
 import { readClusterFile, writeClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { readSecret, SECRET_FILE } from '../../adapters/cluster-file/cluster-secret.js';
@@ -81,7 +81,8 @@ function othersIn({ addresses }: MemberReport, zones: Zones | undefined): NodeTo
 }
 
 async function newNode(id: string, host: string, others: readonly NodeTopology[]): Promise<NodeTopology> {
-  const { grpc, http } = await portsForNewNode(others, host);
+  // A concurrent cluster may have reserved a free port of the random range, and be about to bind it.
+  const { grpc, http } = await portsForNewNode(others, host, (port) => !isInRandomRange(port) || claimPort(port));
   return { id, address: formatAddress({ host, port: grpc }), http: formatAddress({ host, port: http }), folder: id };
 }
 
