@@ -29,6 +29,11 @@ export class KeyQueue {
     return this.#queues.has(key);
   }
 
+  /** Whether a call waits behind the running one. */
+  hasWaiting(key: string): boolean {
+    return this.#queues.get(key)?.waiting.some((call) => !call.hasEnded) === true;
+  }
+
   join(key: string, call: QueuedCall): void {
     const queue = this.#queues.get(key);
     if (queue === undefined) {

@@ -120,7 +120,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   tick(nowMs: number): void {
     if (nowMs >= this.#plan.deadlineMs) return this.stop();
     this.#majorityPrepare?.tick(nowMs);
-    if (nowMs < this.#attemptEndsMs) return;
+    if (nowMs < this.#attemptEndsMs || this.#awaitsSlowReplica) return;
     this.#attemptEndsMs = Infinity;
     this.#perform(this.proposer.onAttemptTimeout());
   }
@@ -129,6 +129,11 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   stop(): void {
     if (this.#hasTurn) this.#perform(this.proposer.onDeadline());
     else this.#end(undefined);
+  }
+
+  /** A committed write at ALL has no round to repeat, so it waits unless another call needs the key (rule 10). */
+  get #awaitsSlowReplica(): boolean {
+    return this.proposer.isChosen && this.#operations.length > 0 && !this.#context.queue.hasWaiting(this.#plan.key);
   }
 
   /**

@@ -77,6 +77,27 @@ test('a committed write at ALL fails with LEVEL_NOT_MET if a replica does not re
   t.like(cluster.error(cluster.put('n1', key, 'w', { level: 'ALL' })), { code: 'LEVEL_NOT_MET', missing: ['n3'] });
 });
 
+for (const target of ['an existing', 'a new'])
+  test(`a write at ALL to ${target} key waits for a slow replica until its own timeout`, (t) => {
+    const { cluster, key } = without([]);
+    cluster.of('n3').store.holdWrites = true;
+    const answer = cluster.put('n1', target === 'a new' ? 'new' : key, 'w', { level: 'ALL', timeoutMs: 5_000 });
+    cluster.timeline.advance(4_500);
+    t.deepEqual(answer.replies, []);
+    cluster.of('n3').store.holdWrites = false;
+    cluster.of('n3').store.release();
+    t.is(cluster.mutated(answer).receipt.acks, 3);
+  });
+
+test('a write at ALL that waits for a slow replica does not delay other writes to its key', (t) => {
+  const { cluster, key } = without([]);
+  cluster.of('n3').store.holdWrites = true;
+  const answer = cluster.put('n1', key, 'w', { level: 'ALL', timeoutMs: 20_000 });
+  cluster.timeline.advance(3_000);
+  t.is(cluster.reply(cluster.put('n1', key, 'x'), 100).kind, 'mutated');
+  t.like(cluster.error(answer), { code: 'LEVEL_NOT_MET', missing: ['n3'] });
+});
+
 test('a node receives requests again after it reconnects', (t) => {
   const { cluster, key } = without(['n3']);
   cluster.written('n1', key, 'w');

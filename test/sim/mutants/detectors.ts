@@ -6,6 +6,7 @@ import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 /** The scenario that must catch each bug. The test suite checks every entry. */
 export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   ...Object.fromEntries([...DAMAGE_MUTANTS, ...FULL_DISK_MUTANTS].map(({ name, caughtBy }) => [name, caughtBy])),
+  'a write at ALL that keeps its key while it waits for a slow replica': 'slow replica',
   'adopting by version': 'adopt',
   'fast read by version': 'D2',
   'an increment replayed with the latest result': 'increment replay',

@@ -216,4 +216,10 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     find: 'if (known !== undefined && compareBallots(accepted, known.accepted) < 0) return false;',
     by: '',
   },
+  {
+    name: 'a write at ALL that keeps its key while it waits for a slow replica',
+    file: 'node/requests/slow-path',
+    find: '!this.#context.queue.hasWaiting(this.#plan.key)',
+    by: 'true',
+  },
 ];

@@ -63,6 +63,24 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'slow replica',
+    title: 'a write at ALL waits for a slow replica, unless another write needs the key',
+    text: `
+      hold accept:n1>n3
+      a: put x 1 at ALL via n1              => waiting
+      run 3s
+      heal
+      run 100ms
+      a                                     => ok linearizable
+      hold accept:n1>n3
+      b: put x 2 at ALL via n1              => waiting
+      run 3s
+      b                                     => waiting
+      c: put x 3 via n1                     => ok linearizable
+      b                                     => LEVEL_NOT_MET (unknown)
+    `,
+  },
+  {
     name: 'slow start',
     title: 'reads avoid a recently restarted node unless the quorum needs it',
     text: `
