@@ -6,7 +6,7 @@ import { L4_CHECK_PERIOD_MS, L4_CONNECT_TIMEOUT_MS, L4_CONNECTIONS_MAX } from '.
 import { L4Node, type L4Backend, type L4NodeStats, type L4Bytes } from './l4-node.js';
 import { checkNode } from './l4-checks.js';
 import type { L4DialOptions } from './l4-dial.js';
-import { healthAfter, type L4CheckResult } from './l4-health.js';
+import { healthAfter, isPassing, type L4CheckResult } from './l4-health.js';
 import { listen } from '../http-server.js';
 import { pickNode, type L4Strategy } from './l4-strategy.js';
 
@@ -214,7 +214,8 @@ export class L4Balancer {
 
   #updateHealth(node: L4Node, finding: L4CheckResult): void {
     const before = node.health;
-    node.health = healthAfter(before, finding);
+    const isAnotherPassing = this.#nodes.some((other) => other !== node && other.isMember && isPassing(other.health));
+    node.health = healthAfter(before, finding, isAnotherPassing);
     const { health } = node;
     if (before.kind === 'up' && health.kind === 'down') {
       this.#emit({ event: 'nodeDown', node: node.name, reason: health.reason, cut: node.abandon() });

@@ -37,16 +37,18 @@ async function checkConnection({ address }: L4Backend, options: L4DialOptions): 
  */
 function askReadiness(http: HostPort, { timeoutMs, lookup }: L4DialOptions): Promise<L4CheckResult> {
   return new Promise((resolve) => {
-    const finish = (problem?: string): void => {
+    const finish = (problem?: string, timedOut = false): void => {
       cancel();
       request.destroy();
-      resolve(problem === undefined ? OK : { kind: 'failed', reason: `${formatAddress(http)}/readyz ${problem}` });
+      resolve(
+        problem === undefined ? OK : { kind: 'failed', reason: `${formatAddress(http)}/readyz ${problem}`, timedOut },
+      );
     };
     const socket = connect({ ...http, lookup });
     const request = get({ ...http, path: '/readyz', createConnection: () => socket }, ({ statusCode }) =>
       finish(statusCode === 200 ? undefined : `returned ${statusCode}`),
     );
-    const cancel = afterDeadline(socket, http, timeoutMs, () => finish(`timed out after ${timeoutMs} ms`));
+    const cancel = afterDeadline(socket, http, timeoutMs, () => finish(`timed out after ${timeoutMs} ms`, true));
     request.on('error', ({ code, message }: NodeJS.ErrnoException) => finish(`failed: ${code ?? message}`));
   });
 }

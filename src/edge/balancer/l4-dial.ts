@@ -34,7 +34,7 @@ export function dialNode(address: HostPort, { timeoutMs, lookup }: L4DialOptions
     const cancel = afterDeadline(socket, address, timeoutMs, () => {
       finish({
         kind: 'failed',
-        finding: { kind: 'failed', reason: `connecting to the node timed out after ${timeoutMs} ms` },
+        finding: { kind: 'failed', reason: `connecting to the node timed out after ${timeoutMs} ms`, timedOut: true },
       });
     });
     socket.once('connect', connected);

@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { HostPort } from '../../../src/core/cluster-file/address.js';
+import { until } from '../../until.js';
 import { call, HOST, echoUpperCase, startBalancer, startNode } from './l4-rig.js';
 
 const DEADLINE_MS = 60_000;
@@ -71,18 +72,38 @@ test('clients of a failed node reconnect to a healthy node', async (t) => {
   t.true(await waitUntil(() => moved.text === 'B', DEADLINE_MS));
 });
 
-test('a node is marked down if its health checks time out', async (t) => {
-  const readiness = await startReadiness(t);
-  const node = await startNode(t, 'n1', echoUpperCase, readiness.http);
-  const { balancer, events } = await startBalancer(t, [node], { checkPeriodMs: OFTEN_MS, timeoutMs: 500 });
-  const becomes = (state: string) => waitUntil(() => balancer.stats().nodes[0]!.state === state, DEADLINE_MS);
+/** Starts a balancer whose checks time out after 200 ms, and waits until it counts every node as up. */
+async function startImpatient(t: ExecutionContext, count: number) {
+  const servers = await Promise.all(Array.from({ length: count }, () => startReadiness(t)));
+  const nodes = await Promise.all(servers.map(({ http }, at) => startNode(t, `n${at + 1}`, echoUpperCase, http)));
+  const { balancer, events } = await startBalancer(t, nodes, { checkPeriodMs: OFTEN_MS, timeoutMs: 200 });
+  const states = (): string => String(balancer.stats().nodes.map(({ state }) => state));
   // On a slow machine, a check that is answered can time out too.
-  t.true(await becomes('up'));
-  readiness.status = 0;
-  t.true(await becomes('down'));
-  t.like(events.at(-1), { event: 'nodeDown', node: 'n1', cut: 0 });
-  t.regex((events.at(-1) as { reason: string }).reason, /timed out after 500 ms/);
+  await until(() => !states().includes('down'));
+  return { servers, balancer, events, states };
+}
+
+test('a node is marked down if its health checks time out while another node passes', async (t) => {
+  const { servers, events, states } = await startImpatient(t, 2);
+  servers[0]!.status = 0;
+  await until(() => states() === 'down,up');
+  const event = events.findLast((one) => one.event === 'nodeDown' && one.node === 'n1');
+  t.regex((event as { reason: string }).reason, /timed out after 200 ms/);
 });
+
+for (const count of [1, 3])
+  test(`if the checks of all ${count} node(s) time out, the balancer still forwards connections`, async (t) => {
+    const { servers, balancer, states } = await startImpatient(t, count);
+    for (const server of servers) Object.assign(server, { status: 0, asked: [] });
+    await until(() => servers.every(({ asked }) => asked.length > 4));
+    const caller = call(t, balancer);
+    caller.socket.end('slow');
+    await caller.over;
+    t.is(caller.text, 'SLOW', states());
+    // A node that says it is not ready is removed even if it is the last one.
+    for (const server of servers) server.status = 503;
+    await until(() => !states().includes('up'));
+  });
 
 test('a node without a status server is marked down when its port closes', async (t) => {
   const nodes = [await startNode(t, 'n1', echoUpperCase), await startNode(t, 'n2', echoUpperCase)];
