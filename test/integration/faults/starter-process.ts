@@ -9,6 +9,9 @@ export interface StartOutcome {
   readonly isDamage?: boolean;
 }
 
+// The store moves slow reads to the thread pool, so with a real clock the calls would differ between starts.
+performance.now = () => 0;
+
 const reply = (outcome: StartOutcome): void => void process.send!(outcome);
 
 process.on('message', () => {
