@@ -145,7 +145,11 @@ export class L4Relay {
 
   /** Resets both sockets. A normal close would make truncated data look complete. */
   cut(): void {
-    for (const socket of [this.client, this.node]) if (!socket.destroyed) socket.resetAndDestroy();
+    for (const socket of [this.client, this.node]) {
+      // A reset fails during a shutdown, and the socket then never closes. Its data is complete, so no reset is needed.
+      if (socket.writableEnded && socket.writableLength === 0 && !socket.writableFinished) socket.destroy();
+      else if (!socket.destroyed) socket.resetAndDestroy();
+    }
   }
 
   #closed(socket: Socket): void {

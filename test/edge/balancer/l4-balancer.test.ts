@@ -5,6 +5,7 @@ import test from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { dialNode } from '../../../src/edge/balancer/l4-dial.js';
 import { L4Node, L4Relay } from '../../../src/edge/balancer/l4-node.js';
+import { until } from '../../until.js';
 import { call, HOST, NEVER_MS, echoUpperCase, startBalancer, startNode } from './l4-rig.js';
 
 const DEADLINE_MS = 60_000;
@@ -184,6 +185,20 @@ test('a reset by the client is propagated to the node, and the balancer keeps ru
   next.socket.end('hello');
   await next.over;
   t.is(next.text, 'HELLO');
+});
+
+test('a relay that is cut while it passes on a half-close still closes both sockets', async (t) => {
+  const { backend } = await startNode(t, 'n1');
+  const [client, node] = [call(t, backend.address).socket, call(t, backend.address).socket];
+  await Promise.all([once(client, 'connect'), once(node, 'connect')]);
+  const errors: unknown[] = [];
+  node.on('error', (error) => errors.push(error));
+  let isOver = false;
+  const relay = new L4Relay(client, node, () => (isOver = true));
+  node.end();
+  process.nextTick(() => relay.cut());
+  await until(() => isOver || errors.length > 0);
+  t.deepEqual(errors, []);
 });
 
 test('a stopping balancer refuses new connections and lets open ones finish', async (t) => {
