@@ -2,6 +2,7 @@
 import { CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { unreached } from '../failures.js';
+import { setConnectTimer } from './connect-timer.js';
 import { describeProblems } from './node-health.js';
 import type { NodeChannel } from './node-channel.js';
 
@@ -19,7 +20,7 @@ export class InitialConnection {
   /** Resolves when the reachable nodes are connected. Rejects with UNAVAILABLE if none is reachable. */
   wait(): Promise<void> {
     return new Promise((resolve, reject) => {
-      const timer = this.clock.setTimer(CONNECT_TIMEOUT_MS, () => {
+      const timer = setConnectTimer(this.clock, CONNECT_TIMEOUT_MS, () => {
         // An attempt that DNS has delayed ends by its own time limits, and then calls `check`.
         if (!this.pipes().some((pipe) => pipe.isDelayedByLookup)) this.#giveUp();
       });

@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../../ports/clock.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
 import type { Attempt, AttemptSink } from '../call.js';
 import type { ClockExchange } from '../cluster-clock.js';
+import { setConnectTimer } from './connect-timer.js';
 import { LivenessTracker, StaleCheck } from './heartbeat.js';
 import type { FrameBatcher } from './frame-batcher.js';
 
@@ -250,7 +251,7 @@ export class PipeConnection implements PipeEvents {
   #startConnectTimer(): void {
     const { clock } = this.deps;
     this.#startedMs = clock.monotonicMs();
-    this.#connectTimer = clock.setTimer(this.#timeoutMs, () => {
+    this.#connectTimer = setConnectTimer(clock, this.#timeoutMs, () => {
       if (this.#phase === 'opening') this.close(new Error(`the node did not answer within ${this.#timeoutMs} ms`));
     });
   }

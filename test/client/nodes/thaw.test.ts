@@ -1,7 +1,7 @@
 /** A client process that was frozen while a firewall forgot its connections. */
 import test from 'ava';
 import type { MutateRequest } from '../../../src/core/request.js';
-import { connected, goodReply, keyOf, settled, type Connected } from '../client-fixture.js';
+import { connected, createFixture, goodReply, keyOf, opening, settled, type Connected } from '../client-fixture.js';
 import type { FakePipe } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
@@ -51,6 +51,22 @@ for (const fault of ['silence', 'reset'] as const) {
     });
   }
 }
+
+test('a pause of the process while it connects does not use up the time to connect', async (t) => {
+  const here = createFixture();
+  const open = here.cluster.open.bind(here.cluster);
+  // The nodes answer only once the process runs again, because a handshake needs several turns of the event loop.
+  here.cluster.open = (address, client, events) => {
+    const opened = events.opened.bind(events);
+    events.opened = (hello) => void here.clock.setTimer(FROZEN_MS + 100, () => opened(hello));
+    return open(address, client, events);
+  };
+  const connecting = opening(here);
+  await here.clock.turn();
+  here.clock.nowMs += FROZEN_MS;
+  const client = await settled(here, connecting);
+  t.like(client.metrics().nodes, [{ connected: true }]);
+});
 
 test('a write that was sent on a forgotten connection is repeated with the same operation ID', async (t) => {
   const here = await idle();
