@@ -1,4 +1,4 @@
-/** The shortest complete backup and restore. backup.test.ts adds load, faults and other cluster sizes. */
+/** The shortest complete backup and restore. backup.release.test.ts adds load, faults and other cluster sizes. */
 import { mkdir, readdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
