@@ -6,6 +6,7 @@ import { startChaosCluster } from '../../chaos/chaos-cluster.js';
 import { startCluster } from '../../cluster/index.js';
 import { chaosState, setClock, setDisk } from '../../src/adapters/grpc/admin/chaos-client.js';
 import { until } from '../until.js';
+import { untilAnswered } from '../integration/calls/client-helpers.js';
 
 test.serial('a node that is not in chaos mode rejects faults and explains how to enable them', async (t) => {
   const cluster = await startCluster({ nodes: 1 });
@@ -60,7 +61,7 @@ test.serial('clock and disk faults can be injected, confirmed and healed', async
     full: false,
     heldWrites: 0,
   });
-  await client.put('k', 'x', { level: 'ALL' });
+  await untilAnswered(() => client.put('k', 'x', { level: 'ALL' }));
 
   await t.throwsAsync(setClock(address, { offsetMs: 1e15, driftPpm: 0 }), { code: 'INVALID_ARGUMENT' });
   await t.throwsAsync(setDisk(address, { stalled: false, writeDelayMs: -1 }), { code: 'INVALID_ARGUMENT' });
@@ -71,7 +72,7 @@ test.serial('a power cut loses unsynced writes but no acknowledged write', async
   const cluster = await startChaosCluster({ toxiproxy: 'embedded' });
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();
-  await client.put('before', 1, { level: 'ALL' });
+  await untilAnswered(() => client.put('before', 1, { level: 'ALL' }));
   const cut = powerCut(cluster, 'n2');
   const writes = Array.from({ length: 40 }, (_, index) => client.put(`during-${index}`, index, { level: 'QUORUM' }));
   const [, ...settled] = await Promise.all([confirmed(cut), ...writes.map((write) => write.catch(() => undefined))]);

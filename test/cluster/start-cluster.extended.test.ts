@@ -9,6 +9,7 @@ import { startCluster } from '../../cluster/index.js';
 import { processState } from '../../cluster/processes/process-state.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { FulcrumError } from '../../src/core/errors.js';
+import { untilAnswered } from '../integration/calls/client-helpers.js';
 
 const WAIT_MS = 30_000;
 
@@ -20,7 +21,7 @@ test.serial('a cluster answers, and stop() ends its processes and removes its fo
     cluster.nodes.map((node) => node.address),
   );
   const client = await cluster.connect();
-  await client.put('key', 'value', { level: 'ALL' });
+  await untilAnswered(() => client.put('key', 'value', { level: 'ALL' }));
   t.is((await client.get('key', { level: 'QUORUM' })).value, 'value');
   for (const node of cluster.nodes) t.is((await fetch(`http://${node.http}/readyz`)).status, 200);
   const { nodes } = cluster;
@@ -34,7 +35,7 @@ test.serial('data survives killing, restarting, pausing and resuming nodes', asy
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();
-  await client.put('key', 'before', { level: 'ALL' });
+  await untilAnswered(() => client.put('key', 'before', { level: 'ALL' }));
 
   const [first] = cluster.nodes;
   await cluster.kill('n1');

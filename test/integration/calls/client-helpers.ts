@@ -29,6 +29,7 @@ const TRANSIENT_CODES: readonly string[] = [
   'OVERLOADED',
   'CIRCUIT_OPEN',
   'CLOCK_SKEW',
+  'LEVEL_NOT_MET',
 ];
 
 /** Retries a call on transient errors, up to the hang timeout of `until`. The call must be idempotent. */

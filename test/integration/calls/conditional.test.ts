@@ -73,7 +73,7 @@ for (const policy of ['PC/EC', 'PA/EL'] as const) {
 
   test.serial(`${policy}: compare-and-set and delete check a version obtained from any node`, async (t) => {
     const [first, second, third] = await connectToEachNode(t, await sharedCluster({ policy }));
-    const one = await first!.put('k', 'one', { level: 'ALL' });
+    const one = await untilAnswered(() => first!.put('k', 'one', { level: 'ALL' }));
     const two = await second!.compareAndSet('k', 'two', { expect: one.version });
     const stale = await refusal(third!.compareAndSet('k', 'three', { expect: one.version }));
     t.is(stale.code, 'CONDITION_FAILED');
@@ -92,7 +92,7 @@ for (const policy of ['PC/EC', 'PA/EL'] as const) {
 test.serial('a conditional write without a majority fails definitely, even under PA/EL', async (t) => {
   const cluster = await sharedCluster({ policy: 'PA/EL' });
   const client = await clientOf(t, cluster);
-  const { version } = await client.put('alone', 1, { level: 'ALL' });
+  const { version } = await untilAnswered(() => client.put('alone', 1, { level: 'ALL' }));
   await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
   const error = await refusal(client.compareAndSet('alone', 2, { expect: version, timeoutMs: 30_000 }));
   t.true(['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN'].includes(error.code), error.message);

@@ -5,7 +5,7 @@ import type { LocalCluster } from '../../../cluster/index.js';
 import type { Client } from '../../../src/index.js';
 import { sharedCluster } from '../shared-cluster.js';
 import { until } from '../../until.js';
-import { putAll } from './client-helpers.js';
+import { putAll, untilAnswered } from './client-helpers.js';
 import { codeOf, UnaryClient } from './unary-client.js';
 
 interface Item {
@@ -42,11 +42,20 @@ test.after.always(() => nodes.forEach((node) => node.close()));
 const scan = (request: object, node = nodes[0]!): Promise<Reply> =>
   node.call('Scan', { timeoutMs: 20_000, ...request });
 
+/** Repeats a page that fails because a node on a busy machine briefly suspects a peer. */
+const pageOf = (request: object, node?: UnaryClient): Promise<Reply> =>
+  until(() =>
+    scan(request, node).catch((error: unknown) => {
+      if (codeOf(error) !== 'UNAVAILABLE') throw error;
+      return undefined;
+    }),
+  );
+
 /** Reads all pages, each from the next node. */
 async function pagesOf(request: object, from = nodes): Promise<(readonly Item[])[]> {
   const pages: (readonly Item[])[] = [];
   for (let [after, more] = ['', true]; more;) {
-    const reply = await scan({ ...request, after }, from[pages.length % from.length]);
+    const reply = await pageOf({ ...request, after }, from[pages.length % from.length]);
     pages.push(reply.items);
     ({ through: after, more } = reply);
   }
@@ -69,10 +78,10 @@ test.serial('pages from any node cover the range once, in either direction', asy
 });
 
 test.serial('an item has the value, version, expiry time and receipt of a Get', async (t) => {
-  await sdk.put('item/bytes', Buffer.from('raw'), { ttlMs: 3_600_000, level: 'ALL' });
+  await untilAnswered(() => sdk.put('item/bytes', Buffer.from('raw'), { ttlMs: 3_600_000, level: 'ALL' }));
   await sdk.put('item/deleted', 1);
   await sdk.delete('item/deleted');
-  await sdk.put('item/object', { count: 2 }, { level: 'ALL' });
+  await untilAnswered(() => sdk.put('item/object', { count: 2 }, { level: 'ALL' }));
   const [bytes, object] = await Promise.all([sdk.get('item/bytes'), sdk.get('item/object')]);
   const receipt = { operation: 'get', level: 'ALL', guarantee: 'LINEARIZABLE', acks: 3 };
   const items = await itemsOf({ prefix: 'item/', acceptEncoding: 'JSON', level: 'ALL' });

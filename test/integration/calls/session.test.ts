@@ -13,7 +13,7 @@ for (const policy of ['PC/EL', 'PA/EL'] as const) {
     await cluster.changePolicy(policy);
     const [first, second, lagging] = await connectToEachNode(t, cluster);
     const key = `basket/${policy}`;
-    await first!.put(key, 'old', { ...WRITE, level: 'ALL' });
+    await untilAnswered(() => first!.put(key, 'old', { ...WRITE, level: 'ALL' }));
     await cluster.partition('n1 n2 | n3');
 
     const writer = first!.session();
@@ -35,7 +35,7 @@ for (const policy of ['PC/EL', 'PA/EL'] as const) {
 test.serial('a session reads its write on a node that was down during the write', async (t) => {
   const cluster = await sharedChaosCluster({ policy: 'PC/EL' });
   const [first, , restarted] = await connectToEachNode(t, cluster);
-  await first!.put('profile', 'old', { ...WRITE, level: 'ALL' });
+  await untilAnswered(() => first!.put('profile', 'old', { ...WRITE, level: 'ALL' }));
   await cluster.kill('n3');
   const session = first!.session();
   await untilAnswered(() => session.put('profile', 'new', WRITE));

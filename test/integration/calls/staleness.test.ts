@@ -6,6 +6,7 @@ import type { LiveSample } from '../../../src/core/live/live-sample.js';
 import { watchNode } from '../../../src/adapters/grpc/admin/node-watch.js';
 import { connect } from '../../../src/index.js';
 import { until } from '../../until.js';
+import { untilAnswered } from './client-helpers.js';
 
 const SLOW_MS = 150;
 /**
@@ -28,7 +29,7 @@ test('stale reads at ONE behind a slow link are measured and predicted', async (
     return client;
   };
   const [writer, reader] = [await clientOf(0), await clientOf(2)];
-  await writer.put('key', 'first', { level: 'ALL' });
+  await untilAnswered(() => writer.put('key', 'first', { level: 'ALL' }));
   await cluster.latency('n1', 'n3', SLOW_MS);
 
   const samples: LiveSample[] = [];

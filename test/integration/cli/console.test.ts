@@ -7,6 +7,7 @@ import { connect, connectAdmin } from '../../../src/index.js';
 import { consoleClient } from '../../console/console-client.js';
 import { until } from '../../until.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 
 const MINUTES_5 = 300_000;
 
@@ -34,8 +35,8 @@ test.serial('from one address, the console shows all nodes and their traffic, an
   const { url, state, control, stop } = await attach(t, folder, seed);
   const openPage = await fetch(new URL('/api/events', url));
   const db = await cluster.connect({ timeoutMs: 30_000 });
-  for (const key of ['a', 'b', 'c']) await db.put(key, 1, { level: 'ALL', opId: key });
-  await db.delete('c', { level: 'ALL' });
+  for (const key of ['a', 'b', 'c']) await untilAnswered(() => db.put(key, 1, { level: 'ALL', opId: key }));
+  await untilAnswered(() => db.delete('c', { level: 'ALL' }));
   let view = await state();
   await until(async () => {
     await db.get('a', { level: 'QUORUM' });
@@ -93,7 +94,9 @@ test.serial('on a detached cluster, the console injects faults and edits keys by
   const db = await connect({ cluster: join(folder, '.fulcrum'), timeoutMs: 30_000 });
   t.teardown(() => db.close());
   const names = Array.from({ length: 25 }, (_, i) => `user/${10 + i}`);
-  await Promise.all([...names, 'zoo'].map((key) => db.put(key, { n: 1 }, { level: 'ALL', ttlMs: 3_600_000 })));
+  await Promise.all(
+    [...names, 'zoo'].map((key) => untilAnswered(() => db.put(key, { n: 1 }, { level: 'ALL', ttlMs: 3_600_000 }))),
+  );
   const first = await keys({ do: 'list', prefix: 'user/' });
   const second = await keys({ do: 'list', prefix: 'user/', cursor: first.nextCursor });
   t.deepEqual(

@@ -5,6 +5,7 @@ import test from 'ava';
 import { getJson } from '../../../cluster/processes/http-json.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
+import { until } from '../../until.js';
 import { cliIn, RunningCli, workFolder } from './run-cli.js';
 
 test('a node answers /healthz while its store opens, then serves requests and writes node.log', async (t) => {
@@ -20,14 +21,17 @@ test('a node answers /healthz while its store opens, then serves requests and wr
     t.teardown(() => void node.child.kill('SIGKILL'));
     return node;
   };
-  const status = async (path: string): Promise<number | undefined> => (await getJson(http, path))?.status;
+  const status = async (path: string): Promise<number | undefined> => (await getJson(http, path, 60_000))?.status;
   const fulcrum = (...args: string[]) => cliIn(folder)(...args, '--cluster', 'cluster.json');
 
   const opening = start();
   t.true(await waitUntil(async () => (await status('/healthz')) === 200, 60_000));
-  t.like(await getJson(http, '/readyz'), { status: 503, body: { startup: { step: 'opening the data folder' } } });
+  t.like(await getJson(http, '/readyz', 60_000), {
+    status: 503,
+    body: { startup: { step: 'opening the data folder' } },
+  });
   t.is(await status('/metrics'), 503);
-  t.regex((await fulcrum('status')).out, /n1\s+starting/);
+  await until(async () => /n1\s+starting/.test((await fulcrum('status')).out));
   opening.child.kill('SIGKILL');
   await opening.finished;
   await rm(join(folder, 'n1'), { recursive: true });

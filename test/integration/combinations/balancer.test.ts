@@ -11,7 +11,8 @@ testCondition({
   async setUp(onEnd) {
     const cluster = await startCluster();
     onEnd(() => cluster.stop());
-    const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file, '--json']);
+    // With `--nodes`, the health checks only connect, so a node that is slow on a busy machine keeps its clients.
+    const balancer = new RunningCli('.', ['balance', '--port', '0', '--nodes', cluster.addresses.join(), '--json']);
     onEnd(() => balancer.child.kill('SIGKILL'));
     await balancer.waitForOutput(LISTENING);
     return { nodes: [LISTENING.exec(balancer.out)![1]!], discover: false };

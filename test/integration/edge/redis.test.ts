@@ -33,12 +33,12 @@ function ioredis(t: ExecutionContext, port: number): Redis {
   return redis;
 }
 
-/** Retries a command on TRYAGAIN, as an application would. */
-function untilTaken<T extends object | string | number>(run: () => Promise<T>): Promise<T> {
-  const ignoreTryAgain = (error: unknown): undefined => {
-    if (!(error as Error).message.startsWith('TRYAGAIN')) throw error;
+/** Retries a command on TRYAGAIN, as an application would. An idempotent one may be retried on more errors. */
+function untilTaken<T extends object | string | number>(run: () => Promise<T>, transient = /^TRYAGAIN/): Promise<T> {
+  const ignoreTransient = (error: unknown): undefined => {
+    if (!transient.test((error as Error).message)) throw error;
   };
-  return until(() => run().catch(ignoreTryAgain), run.toString());
+  return until(() => run().catch(ignoreTransient), run.toString());
 }
 
 let endpoint: RedisProcess | undefined;
@@ -69,7 +69,7 @@ test.serial('ioredis stores, counts, pipelines and scans; the SDK sees the same 
     const answers = (await pipeline.exec())!;
     for (const [error] of answers) if (error !== null) throw error;
     return answers;
-  });
+  }, /^(TRYAGAIN|OUTCOME_UNKNOWN)/);
   t.deepEqual(
     results,
     results.map((_, index) => [null, index % 2 === 0 ? 'OK' : `${(index - 1) / 2}`]),

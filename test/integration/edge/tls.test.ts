@@ -136,7 +136,7 @@ test.serial('the CLI accepts certificates from flags or environment variables', 
   const shown = ['--tls-ca', ca, '--tls-cert', client.cert, '--tls-key', client.key];
   t.is((await cli(['put', 'named', 'hello', ...nodes, ...shown])).code, 0);
   const env = { FULCRUM_TLS_CA: ca, FULCRUM_TLS_CERT: client.cert, FULCRUM_TLS_KEY: client.key };
-  t.is((await cli(['get', 'named', ...nodes], env)).out, 'hello');
+  t.like(await cli(['get', 'named', ...nodes], env), { out: 'hello', err: '' });
   const half = await cli(['get', 'named', ...nodes, '--tls-ca', ca]);
   t.is(half.code, 2);
   t.regex(half.err, /--tls-cert and --tls-key are missing/);

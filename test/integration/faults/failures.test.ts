@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { type LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
-import { refusal } from '../calls/client-helpers.js';
+import { refusal, untilAnswered } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { until } from '../../until.js';
 
@@ -12,7 +12,7 @@ async function start(t: ExecutionContext): Promise<{ cluster: LocalCluster; clie
 
 test.serial('with one of three nodes killed, QUORUM succeeds and ALL reports the missing node', async (t) => {
   const { cluster, client } = await start(t);
-  await client.put('before', 1, { level: 'ALL' });
+  await untilAnswered(() => client.put('before', 1, { level: 'ALL' }));
   await cluster.kill('n3');
   await client.put('after', 2, { level: 'QUORUM' });
   t.is((await client.get('before', { level: 'QUORUM' })).value, 1);
@@ -57,7 +57,7 @@ test.serial('with two nodes of three killed, QUORUM is refused as UNAVAILABLE an
 test.serial('a restarted node serves again, and no QUORUM read through it returns the older value', async (t) => {
   const { cluster, client } = await start(t);
   const keys = Array.from({ length: 20 }, (_, index) => `restart/${index}`);
-  for (const key of keys) await client.put(key, 'old', { level: 'ALL' });
+  for (const key of keys) await untilAnswered(() => client.put(key, 'old', { level: 'ALL' }));
   await cluster.kill('n2');
   for (const key of keys) await client.put(key, 'new', { level: 'QUORUM' });
   await cluster.restart('n2');
@@ -70,7 +70,7 @@ test.serial('a restarted node serves again, and no QUORUM read through it return
 
 test.serial('QUORUM succeeds while a node is paused, and ALL succeeds after it resumes', async (t) => {
   const { cluster, client } = await start(t);
-  await client.put('paused', 0, { level: 'ALL' });
+  await untilAnswered(() => client.put('paused', 0, { level: 'ALL' }));
   await cluster.pause('n1');
   await client.put('paused', 1, { level: 'QUORUM' });
   t.is((await client.get('paused', { level: 'QUORUM' })).value, 1);
@@ -90,12 +90,12 @@ test.serial('with five nodes and three replicas, every key is readable through e
   const cluster = await sharedCluster({ nodes: 5, replicas: 3 });
   const client = await cluster.connect({ timeoutMs: 30_000 });
   const keys = Array.from({ length: 20 }, (_, index) => `five/${index}`);
-  for (const key of keys) await client.put(key, key, { level: 'ALL' });
+  for (const key of keys) await untilAnswered(() => client.put(key, key, { level: 'ALL' }));
   for (const { address } of cluster.nodes) {
     const one = await connect({ nodes: [address], discover: false, timeoutMs: 30_000 });
     t.teardown(() => one.close());
     for (const key of keys) {
-      const { value, receipt } = await one.get(key, { level: 'ALL' });
+      const { value, receipt } = await untilAnswered(() => one.get(key, { level: 'ALL' }));
       t.is(value, key);
       t.is(receipt.replicas.length, 3);
     }

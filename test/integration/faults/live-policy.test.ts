@@ -74,10 +74,10 @@ test.serial('changing PA/EL to PC/EC under load reports progress and keeps recei
   await load.stop();
   const result = check(load.history, { replicas: 3 });
   t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.filter(({ verdict }) => verdict !== 'valid')));
-  const written = await clients[0]!.put('new', 1);
+  const written = await untilAnswered(() => clients[0]!.put('new', 1));
   t.like(written.receipt, { policy: 'PC/EC', level: 'QUORUM', guarantee: 'linearizable' });
   for (let index = 0; index < 40; index += 1) {
-    const reads = clients.map((client) => client.get(`torn/${index}`, { level: 'ONE' }));
+    const reads = clients.map((client) => untilAnswered(() => client.get(`torn/${index}`, { level: 'ONE' })));
     t.is(new Set((await Promise.all(reads)).map(({ version }) => version)).size, 1, `torn/${index}`);
   }
 });

@@ -4,7 +4,7 @@ import type { ChaosCluster } from '../../../chaos/index.js';
 import { connect, type Client } from '../../../src/index.js';
 import { sharedChaosCluster } from '../shared-cluster.js';
 import { readinessAt } from '../../../cluster/processes/readiness.js';
-import { refusal } from '../calls/client-helpers.js';
+import { refusal, untilAnswered } from '../calls/client-helpers.js';
 import { until } from '../../until.js';
 
 /** A client that knows one node only, through that node's proxy. */
@@ -23,7 +23,7 @@ async function reaches(cluster: ChaosCluster, from: string, to: string): Promise
 test.serial('in a partition the majority serves requests, and the minority rejects them until it heals', async (t) => {
   const cluster = await sharedChaosCluster();
   const [minority, majority] = await Promise.all([clientOf(t, cluster, 'n1'), clientOf(t, cluster, 'n2')]);
-  await majority.put('key', 'before', { level: 'ALL' });
+  await untilAnswered(() => majority.put('key', 'before', { level: 'ALL' }));
   await cluster.partition('n1 | n2 n3');
 
   t.is((await majority.put('key', 'during')).receipt.guarantee, 'linearizable');

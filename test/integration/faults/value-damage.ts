@@ -8,6 +8,7 @@ import { OLD_POINTERS_KEY, RECORD_PREFIX, RECORDS_END } from '../../../src/adapt
 import { pointerIn } from '../../../src/adapters/disk/value-pointer.js';
 import type { Seeded } from '../../chaos/support/seeded.js';
 import { until } from '../../until.js';
+import { putAll } from '../calls/client-helpers.js';
 
 export const VALUE_BYTES = 2_000;
 /** Lets no call fail only because the machine is busy. */
@@ -36,7 +37,7 @@ export async function fill(cluster: LocalCluster, keys: readonly string[]): Prom
   await (await cluster.admin()).scrub();
   const client = await cluster.connect(PATIENT);
   const entries = keys.map((key) => ({ key, value: valueOf(key) }));
-  for (const entry of await client.putMany(entries, { level: 'ALL' })) if (!entry.ok) throw entry.error;
+  await putAll(client, entries, 'ALL');
   await client.close();
   // A stopping node starts no value file, because it no longer knows its peers' versions.
   await until(() => cluster.nodes.every((node) => storeFiles(node, '.val').length > 0));

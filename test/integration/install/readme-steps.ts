@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { savedAs } from '../../docs/readme.js';
+import { until } from '../../until.js';
 import { EXAMPLE_OUTPUTS } from '../cli/example-outputs.js';
 import { ownPorts } from '../cli/run-cli.js';
 import { Terminal } from './terminal.js';
@@ -25,7 +26,7 @@ export const BUILT_CHECKOUT_STEPS: Steps = new Map<string, Step>([
   ['npm start', startsCluster(/n1 [^]*n2 [^]*n3 /)],
   ['npx fulcrum put greeting hello --level QUORUM', prints(/linearizable/)],
   ['npx fulcrum get greeting --level ONE', prints(/hello/)],
-  ['npx fulcrum status', prints(/PC\/EC/, /n1 [^]*n2 [^]*n3 /)],
+  ['npx fulcrum status', showsHealthyCluster],
   ['npx fulcrum console', serves('--port 0', /Console for \S+: (http\S+)\n/, '', /<title>/)],
   ['npx fulcrum inspect greeting', prints(/n1 .*hello.*\n.*n2 .*hello.*\n.*n3 .*hello/)],
   ['node hello.mjs', withFile('hello.mjs', prints(HELLO_OUTPUT))],
@@ -102,6 +103,11 @@ function prints(...patterns: readonly RegExp[]): Step {
     const output = await second.run(command);
     for (const pattern of patterns) t.regex(output, pattern);
   };
+}
+
+/** The command exits with 1 while a node is slow to answer, as it may be on a busy machine. */
+async function showsHealthyCluster(...[t, command, { second }]: Parameters<Step>): Promise<void> {
+  t.regex(await until(() => second.run(command).catch(() => undefined)), /PC\/EC[^]*n1 [^]*n2 [^]*n3 /);
 }
 
 function example(name: string): Step {

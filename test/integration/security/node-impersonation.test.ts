@@ -10,6 +10,7 @@ import type { Client } from '../../../src/index.js';
 import { stateOf } from '../../conformance/records.js';
 import { ending, RawClient } from '../../adapters/transport-harness.js';
 import { Authority, certificateFolder } from '../edge/certificates.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 
 const LINK = '/fulcrum.v1.Peer/Link';
 const KEY = 'balance';
@@ -43,7 +44,7 @@ async function attack(raw: RawClient, messages: readonly Buffer[]): Promise<Stat
 }
 
 async function isUntouched(client: Client): Promise<boolean> {
-  const { value, receipt } = await client.get(KEY, { level: 'ALL' });
+  const { value, receipt } = await untilAnswered(() => client.get(KEY, { level: 'ALL' }));
   return value === 100 && receipt.guarantee === 'linearizable';
 }
 
@@ -51,7 +52,7 @@ test('a caller without the cluster secret cannot impersonate a node', async (t) 
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();
-  await client.put(KEY, 100, { level: 'ALL' });
+  await untilAnswered(() => client.put(KEY, 100, { level: 'ALL' }));
   for (const { id, address } of cluster.nodes) {
     const raw = new RawClient(address);
     t.teardown(() => raw.close());
@@ -73,7 +74,7 @@ test('a client certificate cannot open a peer link', async (t) => {
   const cluster = await startCluster({ tls: files.tls });
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();
-  await client.put(KEY, 100, { level: 'ALL' });
+  await untilAnswered(() => client.put(KEY, 100, { level: 'ALL' }));
   const { ca, cert, key } = authority.issue('client');
   const shown = credentials.createSsl(Buffer.from(ca), Buffer.from(key), Buffer.from(cert));
   for (const { id, address } of cluster.nodes) {

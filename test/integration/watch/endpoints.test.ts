@@ -7,6 +7,7 @@ import { RunningCli } from '../cli/run-cli.js';
 import { startGatewayProcess } from '../edge/gateway-process.js';
 import { sharedCluster } from '../shared-cluster.js';
 import { until } from '../../until.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 
 test.serial('`fulcrum watch` prints each change and a cursor to resume from', async (t) => {
   const cluster = await sharedCluster();
@@ -82,9 +83,8 @@ test.serial('a plain gRPC client can watch the keys of a node', async (t) => {
     pages.flatMap(({ changes }) => changes.map(({ key }) => key));
   const pages = follow({ from: 'endpoints/grpc/', to: 'endpoints/grpc0' });
   await until(() => pages.length > 0);
-  await db.put('endpoints/grpc/1', 1, { level: 'ALL' });
-  await db.put('endpoints/elsewhere', 1, { level: 'ALL' });
-  await db.put('endpoints/grpc/2', 2, { level: 'ALL' });
+  for (const key of ['endpoints/grpc/1', 'endpoints/elsewhere', 'endpoints/grpc/2'])
+    await untilAnswered(() => db.put(key, 1, { level: 'ALL', opId: key }));
   await until(() => keysOf(pages).length === 2);
   t.deepEqual(keysOf(pages), ['endpoints/grpc/1', 'endpoints/grpc/2']);
   const [{ log, position } = { log: '', position: 0 }] = pages;

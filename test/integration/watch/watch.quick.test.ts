@@ -3,6 +3,7 @@ import test from 'ava';
 import { connect, type Client, type WatchedChange, type Watcher, type WatchOptions } from '../../../src/index.js';
 import { RunningCli } from '../cli/run-cli.js';
 import { sharedCluster } from '../shared-cluster.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 
 type Told = readonly [key: string, value: unknown];
 
@@ -74,7 +75,7 @@ test.serial('a snapshot watch delivers existing values and concurrent changes', 
   const keys = Array.from({ length: 250 }, (_, index) => `snapshot/${index}`);
   await db.putMany(keys.map((key) => ({ key, value: 'old' })));
   // Delete at ALL, or a lagging replica could report the delete after the watch starts.
-  await db.delete('snapshot/7', { level: 'ALL' });
+  await untilAnswered(() => db.delete('snapshot/7', { level: 'ALL' }));
   const watch = db.watch({ prefix: 'snapshot/', snapshot: true });
   const mirror = new Map<string, unknown>();
   const first = await take(watch, 10);
