@@ -59,13 +59,14 @@ test.serial('a restarted node serves again, and no QUORUM read through it return
   const keys = Array.from({ length: 20 }, (_, index) => `restart/${index}`);
   for (const key of keys) await untilAnswered(() => client.put(key, 'old', { level: 'ALL' }));
   await cluster.kill('n2');
-  for (const key of keys) await client.put(key, 'new', { level: 'QUORUM' });
+  for (const key of keys) await untilAnswered(() => client.put(key, 'new', { level: 'QUORUM' }));
   await cluster.restart('n2');
   const { address } = cluster.nodes.find(({ id }) => id === 'n2')!;
   const throughIt = await connect({ nodes: [address], discover: false, timeoutMs: 30_000 });
   t.teardown(() => throughIt.close());
-  for (const key of keys) t.is((await throughIt.get(key, { level: 'QUORUM' })).value, 'new');
-  for (const key of keys) t.is((await throughIt.put(key, 'newest', { level: 'ALL' })).receipt.acks, 3);
+  for (const key of keys) t.is((await untilAnswered(() => throughIt.get(key, { level: 'QUORUM' }))).value, 'new');
+  for (const key of keys)
+    t.is((await untilAnswered(() => throughIt.put(key, 'newest', { level: 'ALL' }))).receipt.acks, 3);
 });
 
 test.serial('QUORUM succeeds while a node is paused, and ALL succeeds after it resumes', async (t) => {

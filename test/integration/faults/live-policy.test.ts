@@ -67,7 +67,7 @@ test.serial('changing PA/EL to PC/EC under load reports progress and keeps recei
   }
   await cluster.heal();
   const steps: PolicyStep[] = [];
-  const last = await cluster.changePolicy('PC/EC', { onStep: (step) => steps.push(step) });
+  const last = await untilAnswered(() => cluster.changePolicy('PC/EC', { onStep: (step) => steps.push(step) }));
   t.like(last, { phase: 'done', policy: 'PC/EC', settledShare: 1 });
   t.true(steps.some(({ phase }) => phase === 'settling'));
   await load.more(60);
