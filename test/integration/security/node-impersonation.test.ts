@@ -44,7 +44,7 @@ async function attack(raw: RawClient, messages: readonly Buffer[]): Promise<Stat
 }
 
 async function isUntouched(client: Client): Promise<boolean> {
-  const { value, receipt } = await untilAnswered(() => client.get(KEY, { level: 'ALL' }));
+  const { value, receipt } = await client.get(KEY, { level: 'ALL' });
   return value === 100 && receipt.guarantee === 'linearizable';
 }
 
