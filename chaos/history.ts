@@ -19,6 +19,7 @@
  * an increment by an unknown amount, as release 0.3.0 recorded it.
  *
  * The kinds `commit`, `snapshot` and `resolve` are transactions. Their `key` is empty, and `items` lists their keys.
+ * An item with `by` is an increment. If the commit reported its sums, the `ok` event repeats `items` with them as `value`.
  *
  * A process has one operation in flight at a time, and may continue after `unknown`. `time` is in milliseconds on a
  * monotonic clock that all processes share. Events are ordered by time, then by line. When merging files, put
@@ -37,7 +38,7 @@ export type HistoryKind = (typeof HISTORY_KINDS)[number];
 export type HistoryReceipt = { readonly guarantee: Guarantee } & Partial<Omit<Receipt, 'guarantee'>>;
 
 /** One key of a commit or a snapshot. */
-export interface HistoryItem {
+export interface HistoryItem extends Pick<HistoryEvent, 'by' | 'min' | 'max'> {
   readonly key: string;
   /** The value written or read; null for a delete or an absent key. A key that is only checked has none. */
   readonly value?: string | null;
@@ -46,6 +47,8 @@ export interface HistoryItem {
   /** The version that a snapshot read. */
   readonly version?: string;
   readonly ttlMs?: number;
+  /** True if the write keeps the expiry of the value that it replaces. */
+  readonly keepExpiry?: boolean;
 }
 
 export interface HistoryEvent {
@@ -92,6 +95,8 @@ export interface HistoryEvent {
   readonly items?: readonly HistoryItem[];
   /** After CONDITION_FAILED of a commit: the key whose check failed, which `version` then describes. */
   readonly failedKey?: string;
+  /** True if the check of `failedKey` held, but its increment would have left the bounds. */
+  readonly outOfBounds?: boolean;
   /**
    * True for a commit of `client.transaction`. Attempts with the same `op` may differ, a failed check is not final, and
    * a `replayed` receipt means that another attempt applied.
@@ -141,6 +146,7 @@ const EVENT_FIELDS: { readonly [F in keyof Required<HistoryEvent>]: Field } = {
   receipt: OBJECT,
   items: [(value) => Array.isArray(value) && value.every(OBJECT[0]), 'a list of objects'],
   failedKey: TEXT,
+  outOfBounds: FLAG,
   retried: FLAG,
   applied: FLAG,
 };
@@ -151,6 +157,10 @@ const ITEM_FIELDS: { readonly [F in keyof Required<HistoryItem>]: Field } = {
   expect: TEXT,
   version: TEXT,
   ttlMs: AMOUNT,
+  keepExpiry: FLAG,
+  by: INTEGER,
+  min: INTEGER,
+  max: INTEGER,
 };
 
 const RECEIPT_FIELDS: { readonly [F in keyof Required<HistoryReceipt>]: Field } = {
@@ -268,7 +278,9 @@ function itemsProblem({ type, kind, items }: Partial<HistoryEvent>): string | un
   for (const [at, item] of items.entries()) {
     const missing = required.find((field) => item[field] === undefined);
     if (missing !== undefined) return `"items[${at}].${missing}" is missing`;
-    const problem = fieldsProblem({ ...item }, ITEM_FIELDS, `items[${at}].`);
+    const problem =
+      fieldsProblem({ ...item }, ITEM_FIELDS, `items[${at}].`) ??
+      incrementProblem({ ...item, type: type!, kind: kind === 'commit' ? 'put' : kind });
     if (problem !== undefined) return problem;
   }
   return new Set(items.map(({ key }) => key)).size < items.length ? '"items" lists a key twice' : undefined;

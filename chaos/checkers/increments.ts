@@ -1,5 +1,5 @@
 /** The arithmetic of increments on recorded values (docs/protocol.md rule 26). It shares no code with the store. */
-import type { HistoryEvent } from '../history.js';
+import type { HistoryEvent, HistoryItem } from '../history.js';
 
 type Operation = Omit<HistoryEvent, 'type' | 'time'> & { readonly outcome: string };
 
@@ -27,9 +27,13 @@ export function isIncrement({ kind, by, value, expect, expectValue }: Operation)
 }
 
 export function incrementOf(operation: Operation): Increment | undefined {
-  if (!isIncrement(operation)) return undefined;
-  const { by, min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER, value, outcome } = operation;
-  return { by, min, max, sum: value, refused: outcome === 'fail' };
+  return isIncrement(operation) ? incrementIn(operation, operation.outcome === 'fail') : undefined;
+}
+
+/** Returns the increment that a call or the item of a commit describes. */
+export function incrementIn(item: HistoryItem, refused: boolean): Increment {
+  const { by, min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER, value } = item;
+  return { by, min, max, sum: value, refused };
 }
 
 /** Returns the number that an increment adds to, or undefined if the value is unknown or not a safe integer. */

@@ -57,7 +57,8 @@ export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
 
 /** An increment returns a number however the counter is stored, so on its key each integer gets one spelling. */
 function withCanonicalIntegers(operations: Operation[]): Operation[] {
-  const counters = new Set(operations.filter(({ by }) => by !== undefined).map(({ key }) => key));
+  const parts = operations.flatMap((one): readonly HistoryItem[] => one.items ?? [one]);
+  const counters = new Set(parts.filter(({ by }) => by !== undefined).map(({ key }) => key));
   if (counters.size === 0) return operations;
   const respelled = <T extends HistoryItem>(one: T): T =>
     counters.has(one.key) && typeof one.value === 'string' ? { ...one, value: canonical(one.value) } : one;
@@ -192,7 +193,7 @@ export function describeValue(value: string | null | undefined): string {
   return value === undefined ? '?' : value === null ? 'absent' : JSON.stringify(value);
 }
 
-function describeIncrement({ by, min, max, value }: Operation): string {
+function describeIncrement({ by, min, max, value }: HistoryItem): string {
   const bounds = `${min === undefined ? '' : ` min ${min}`}${max === undefined ? '' : ` max ${max}`}`;
   return `increment by ${by ?? '?'}${bounds}${value === undefined ? '' : ` → ${describeValue(value)}`}`;
 }
@@ -211,9 +212,10 @@ function describeTransaction({ kind, items = [], applied }: Operation): string {
   return applied === undefined ? kind : `${kind} → ${applied ? 'applied' : 'not applied'}`;
 }
 
-function describeItem({ key, value, version, expect }: HistoryItem): string {
+function describeItem(item: HistoryItem): string {
+  const { key, value, version, expect, by } = item;
   const state = `${value === undefined ? '' : ` = ${describeValue(value)}`}${version === undefined ? '' : ` (${version})`}`;
-  return `${JSON.stringify(key)}${state}${expect === undefined ? '' : ` if ${expect}`}`;
+  return `${JSON.stringify(key)}${by === undefined ? state : ` ${describeIncrement(item)}`}${expect === undefined ? '' : ` if ${expect}`}`;
 }
 
 function weakness(operation: Operation): string {

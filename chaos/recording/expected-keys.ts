@@ -37,7 +37,8 @@ export class ExpectedKeys {
   #readNewEvents(): void {
     for (; this.#eventsRead < this.history.length; this.#eventsRead += 1) {
       const { type, kind, key, value, time, receipt, items = [] } = this.history[this.#eventsRead]!;
-      for (const item of items) if (typeof item.value === 'string') this.#seenAtMs.set(item.key, time);
+      for (const item of items)
+        if (typeof item.value === 'string' || item.by !== undefined) this.#seenAtMs.set(item.key, time);
       if (isTransactional({ kind })) continue;
       if (kind !== 'get' || (type === 'ok' && value !== null)) this.#seenAtMs.set(key, time);
       if (kind !== 'get' && type === 'ok' && receipt?.guarantee !== 'linearizable') this.#weak.add(key);

@@ -3,6 +3,8 @@ import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import type { TransactionRequest, TransactionWaiter } from '../../src/client/calls/dispatch.js';
 import { toGetResult, toReceipt } from '../../src/client/results.js';
 import { FulcrumError } from '../../src/core/errors.js';
+import { isAddition } from '../../src/core/register/counter.js';
+import { KEEP_EXPIRY } from '../../src/core/register/operation.js';
 import { formatVersion } from '../../src/core/register/version.js';
 import type { MutateReply, PageReply, Reply } from '../../src/core/request.js';
 import { formatTransactionHandle } from '../../src/core/transaction/transaction-handle.js';
@@ -35,8 +37,9 @@ function beginCommit(writer: HistoryWriter, { transaction, name }: TransactionRe
       begun.succeededWith({ receipt, ...(receipt.replayed === true ? named : {}) });
     },
     reject(error) {
-      const { code, key, operation } = error;
-      if (code === 'CONDITION_FAILED' && key !== undefined) begun.failed(error, { failedKey: key });
+      const { code, key, operation, incrementFailure } = error;
+      if (code === 'CONDITION_FAILED' && key !== undefined)
+        begun.failed(error, { failedKey: key, ...(incrementFailure && { outOfBounds: true }) });
       else begun.failed(error, name === null && operation !== undefined ? { op: operation } : {});
     },
   };
@@ -75,8 +78,13 @@ function beginResolve(writer: HistoryWriter, { name, slot, id }: TransactionRequ
 function itemOf({ key, expect, write }: TransactionItem): HistoryItem {
   const check = expect === null ? { key } : { key, expect: expect === 'absent' ? expect : formatVersion(expect) };
   if (write === null) return check;
-  const { value, encoding, ttlMs } = write;
-  return { ...check, value: value && labelOf(codec.decode(value, encoding)), ...(ttlMs > 0 ? { ttlMs } : {}) };
+  const { ttlMs } = write;
+  const expiry = ttlMs === KEEP_EXPIRY ? { keepExpiry: true } : ttlMs > 0 ? { ttlMs } : {};
+  if (!isAddition(write))
+    return { ...check, value: write.value && labelOf(codec.decode(write.value, write.encoding)), ...expiry };
+  const { by, min, max } = write;
+  const bounds = { ...(min > Number.MIN_SAFE_INTEGER && { min }), ...(max < Number.MAX_SAFE_INTEGER && { max }) };
+  return { ...check, by, ...bounds, ...expiry };
 }
 
 function receiptOf({ receipt, serverMicros }: Pick<MutateReply, 'receipt' | 'serverMicros'>): HistoryReceipt {

@@ -1,5 +1,6 @@
 /** The single error class, FulcrumError. Adapters map third-party errors to it. */
 import type { Receipt } from './receipt.js';
+import type { CounterFailure } from './register/counter.js';
 
 export const ERROR_CODES = [
   'INVALID_ARGUMENT',
@@ -87,8 +88,10 @@ export interface ErrorDetails {
    * Equals `opId` if the call had one. Set by the client.
    */
   readonly operation?: string | undefined;
-  /** For CONDITION_FAILED: the key whose condition or check failed, if it is known. Set by the client. */
+  /** The key whose condition, check or increment failed, if it is known. Set by the client. */
   readonly key?: string | undefined;
+  /** Why an increment was refused. A failed check does not set it. Set by the client. */
+  readonly incrementFailure?: CounterFailure | undefined;
   /** For INVALID_ARGUMENT: the value's schema validation errors. Set by the client. */
   readonly issues?: readonly ValueIssue[] | undefined;
 }
@@ -107,6 +110,7 @@ export class FulcrumError extends Error implements ErrorDetails {
   readonly receipt: Receipt | undefined;
   readonly operation: string | undefined;
   readonly key?: string | undefined;
+  readonly incrementFailure?: CounterFailure | undefined;
   readonly issues: readonly ValueIssue[] | undefined;
 
   constructor(details: ErrorDetails, options?: { cause?: unknown }) {
@@ -123,12 +127,13 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.receipt = details.receipt;
     this.operation = details.operation;
     this.key = details.key;
+    this.incrementFailure = details.incrementFailure;
     this.issues = details.issues;
   }
 
   toJSON(): ErrorDetails {
     const { code, message, definite, required, received, missing, retryable, retryAfterMs, floor } = this;
-    const { currentVersion, receipt, operation, key, issues } = this;
+    const { currentVersion, receipt, operation, key, incrementFailure, issues } = this;
     return {
       code,
       message,
@@ -143,6 +148,7 @@ export class FulcrumError extends Error implements ErrorDetails {
       receipt,
       operation,
       key,
+      incrementFailure,
       issues,
     };
   }

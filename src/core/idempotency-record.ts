@@ -8,7 +8,7 @@ import { GUARANTEES, type Guarantee } from './receipt.js';
 import type { Expectation, Mutation } from './register/operation.js';
 import { SHARED_STATE_BYTES_MAX, slabAllocator } from './register/slab-allocator.js';
 import type { Version } from './register/version.js';
-import type { CounterResult } from './register/counter.js';
+import type { CounterFailure, CounterResult } from './register/counter.js';
 
 /** Keys with this prefix are reserved for the cluster's metadata; clients may not use them. */
 export const RESERVED_PREFIX = '\u0000';
@@ -23,6 +23,8 @@ export interface RecordedOutcome {
   readonly existed: boolean | null;
   /** The result of an increment, or the index of the item whose check failed a transaction. */
   readonly counter?: CounterResult | undefined;
+  /** Set if the transaction's item failed because its increment was refused. */
+  readonly incrementFailure?: CounterFailure | undefined;
   readonly version: Version;
   /** The consistency guarantee of the original reply. The reply to a retry never reports a stronger one. */
   readonly guarantee: Guarantee;

@@ -1,5 +1,6 @@
 /** The permissions that a request needs on each of its keys. Every interface of a node takes them from this table. */
 import type { Right } from './permissions.js';
+import { isAddition } from './register/counter.js';
 import type { TransactionAction } from './register/transaction.js';
 import type { GetRequest, MutateRequest } from './request.js';
 
@@ -37,7 +38,7 @@ export function findInKeyUses<T>(
   const { mutation } = request.operation;
   if (mutation.kind !== 'transaction') return check(mutation.kind, request.key);
   for (const { key, write } of mutation.items) {
-    const found = check(itemUse(mutation.action, write !== null), key);
+    const found = check(isAddition(write) ? 'increment' : itemUse(mutation.action, write !== null), key);
     if (found !== undefined) return found;
   }
   return undefined;

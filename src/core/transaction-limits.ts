@@ -1,6 +1,8 @@
 /** Validates a transaction, in the client and again in the node before anything is locked. */
 import { isReserved } from './idempotency-record.js';
 import { countedBytes, isTtl, keyProblem } from './limits.js';
+import { incrementProblem, isAddition } from './register/counter.js';
+import { KEEP_EXPIRY } from './register/operation.js';
 import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
@@ -19,7 +21,7 @@ export function transactionProblem({ action, items }: Transaction): string | und
     const { write, expect } = item;
     if (write !== null && action !== 'commit' && action !== 'try') return `a ${action} request must not write`;
     if (expect !== null && action === 'snapshot') return 'a snapshot must not have checks';
-    if (write?.value != null) bytes += countedBytes(write.value, write.encoding);
+    if (!isAddition(write) && write?.value != null) bytes += countedBytes(write.value, write.encoding);
   }
   return valuesProblem('transaction', bytes);
 }
@@ -34,5 +36,9 @@ function itemProblem({ key, write }: TransactionItem, before: TransactionItem | 
   if (problem !== undefined) return problem;
   if (isReserved(key)) return 'keys that begin with the character U+0000 are reserved for cluster metadata';
   if (before !== undefined && before.key >= key) return `the key ${JSON.stringify(key)} is repeated or out of order`;
+  if (isAddition(write)) {
+    const invalid = incrementProblem(write);
+    if (invalid !== undefined) return `the increment of ${JSON.stringify(key)} is invalid: ${invalid}`;
+  } else if (write?.value != null && write.ttlMs === KEEP_EXPIRY) return undefined;
   return isTtl(write?.ttlMs ?? 0) ? undefined : 'ttlMs must be a whole number of milliseconds, at most 100 years';
 }

@@ -1,6 +1,7 @@
 /** Converts transactions, and the single-key calls on their keys, into steps. */
+import type { HistoryItem } from '../../history.js';
 import { callsOf, type Call } from '../call.js';
-import { incrementOf } from '../increments.js';
+import { incrementIn, incrementOf } from '../increments.js';
 import {
   byKey,
   expectsAbsence,
@@ -57,6 +58,12 @@ class KeyConditions {
     return this.read(this.#values.get(expect) ?? undefined, expect);
   }
 
+  /** The item's check held, and its increment was applied or `refused`. */
+  ofItem(item: HistoryItem, refused: boolean): Condition[] {
+    const check = item.expect === undefined ? [] : [this.passed(item.expect)];
+    return item.by === undefined ? check : [{ key: this.key, ...check[0], increment: incrementIn(item, refused) }];
+  }
+
   failed(expect: string | undefined, found: string | undefined): Condition {
     const isKnown = found !== undefined && this.#values.has(found);
     const seen = isKnown ? this.read(this.#values.get(found), found) : { key: this.key };
@@ -75,14 +82,18 @@ function transactionStep(operation: Operation, keys: Keys): Step {
   }
   if (outcome === 'fail') {
     const failed = items.filter(({ key }) => key === failedKey);
+    if (operation.outOfBounds === true)
+      return { ...step, conditions: failed.flatMap((item) => keys.get(item.key)!.ofItem(item, true)) };
     return { ...step, conditions: failed.map(({ key, expect }) => keys.get(key)!.failed(expect, operation.version)) };
   }
   return {
     ...step,
-    conditions: items.flatMap(({ key, expect }) => (expect === undefined ? [] : [keys.get(key)!.passed(expect)])),
-    writes: items.flatMap(({ key, value, ttlMs = 0 }) =>
-      value === undefined ? [] : [{ key, value, expires: ttlMs > 0 }],
-    ),
+    conditions: items.flatMap((item) => keys.get(item.key)!.ofItem(item, false)),
+    writes: items.flatMap((item) => {
+      const { key, value, by, ttlMs = 0 } = item;
+      const increment = by === undefined ? undefined : incrementIn(item, false);
+      return value === undefined && by === undefined ? [] : [{ key, value, expires: ttlMs > 0, increment }];
+    }),
   };
 }
 

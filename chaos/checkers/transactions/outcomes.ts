@@ -72,12 +72,20 @@ function merge(attempts: readonly Operation[]): Operation {
   const answer = succeeded ?? refused;
   if (answer === undefined) return applying[0] ?? attempts[0]!;
   const { start, startMs } = (answer === succeeded ? applying : attempts)[0]!;
-  return { ...answer, start, startMs };
+  // A replay has no sums, but may be answered first.
+  const { items } = applying.find(reportsSums) ?? answer;
+  return { ...answer, items, start, startMs };
+}
+
+function reportsSums({ items = [] }: Operation): boolean {
+  return items.some(({ by, value }) => by !== undefined && value !== undefined);
 }
 
 function payloadOf({ items = [] }: Operation): string {
   return items
-    .map(({ key, expect, value, ttlMs }) => JSON.stringify({ key, expect, value, ttlMs }))
+    .map(({ key, expect, value, ttlMs, keepExpiry, by, min, max }) =>
+      JSON.stringify({ key, expect, ttlMs, keepExpiry, ...(by === undefined ? { value } : { by, min, max }) }),
+    )
     .sort()
     .join();
 }

@@ -22,7 +22,7 @@ export interface SplitHistory extends Outcomes {
 }
 
 export function splitHistory(operations: readonly Operation[]): SplitHistory {
-  const outcomes = outcomesOf(operations);
+  const outcomes = outcomesOf(withKeptTtls(operations));
   const singles = operations.filter((one) => !isTransactional(one));
   const isolated = new Set(outcomes.transactions.flatMap(keysOf));
   if (isolated.size > 0) for (const { key } of lwwWrites(operations)) isolated.delete(key);
@@ -32,6 +32,17 @@ export function splitHistory(operations: readonly Operation[]): SplitHistory {
   const committed = new Set(parts.filter((one) => mayHaveApplied(one) && isolated.has(one.key)).map(({ key }) => key));
   const perKey = [...singles, ...parts].sort((a, b) => a.start - b.start);
   return { ...outcomes, singles, perKey, isolated, committed };
+}
+
+/** A write that keeps the expiry needs no read, so it may inherit the TTL of any write of its key. */
+function withKeptTtls(operations: readonly Operation[]): Operation[] {
+  const shortest = new Map<string, number>();
+  for (const one of operations)
+    for (const { key, ttlMs = 0 } of one.items ?? [one])
+      if (ttlMs > 0) shortest.set(key, Math.min(ttlMs, shortest.get(key) ?? Infinity));
+  const withTtl = (item: HistoryItem): HistoryItem =>
+    item.keepExpiry === true ? { ...item, ttlMs: shortest.get(item.key) } : item;
+  return operations.map((one) => (one.items === undefined ? one : { ...one, items: one.items.map(withTtl) }));
 }
 
 /**
@@ -55,8 +66,8 @@ function lwwWrites(operations: readonly Operation[]): Operation[] {
 }
 
 function partOf(transaction: Operation, item: HistoryItem, isIsolated: boolean): Operation | undefined {
-  const { key, value, version, expect, ttlMs = 0 } = item;
-  if (value === undefined) return undefined;
+  const { key, value, version, expect, by, min, max, ttlMs = 0 } = item;
+  if (value === undefined && by === undefined) return undefined;
   const { kind, index, start, end, startMs, endMs, outcome, receipt, session, final } = transaction;
   const process = `${transaction.process} (${kind} ${index + 1})`;
   const part = {
@@ -75,7 +86,7 @@ function partOf(transaction: Operation, item: HistoryItem, isIsolated: boolean):
     named: false,
   };
   if (kind === 'snapshot') return { ...part, kind: 'get', value, version };
-  const write: Operation = value === null ? { ...part, kind: 'delete' } : { ...part, kind: 'put', value };
+  const write: Operation = value === null ? { ...part, kind: 'delete' } : { ...part, kind: 'put', value, by, min, max };
   if (isIsolated || outcome === 'fail') return { ...write, expect };
   // An LWW write can erase the lock, and with it the transaction's write to this key.
   return { ...write, outcome: 'unknown', end: Infinity, receipt: undefined };

@@ -7,13 +7,21 @@
  *   release: kind 1 | attempt id 16 | has stamp 1 | [stamp 22]
  *   intent: attempt | holdMs 2 | recoverAt 8 | stamp 22 | write
  *   attempt: id 16 | slot 2 | generation 8
- *   write: kind 1 | [length 4, value | TTL of an item, otherwise expiry time 8]
+ *   write: kind 1 | [length 4, value, or by 9, min 9, max 9] | [TTL of an item, otherwise expiry time 8]
  */
 import { messageOf } from '../../core/errors.js';
-import type { Expectation } from '../../core/register/operation.js';
+import { isAddition, makeIncrement, type Addition } from '../../core/register/counter.js';
+import { KEEP_EXPIRY, type Expectation } from '../../core/register/operation.js';
 import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/slab-allocator.js';
-import { ByteReader, ByteWriter, ID_BYTES, textBytes, VERSION_BYTES } from '../../core/transaction/byte-cursor.js';
-import type { Attempt, Intent, Lock, PendingWrite, Release } from '../../core/register/intent.js';
+import {
+  ByteReader,
+  ByteWriter,
+  ID_BYTES,
+  SIGNED_BYTES,
+  textBytes,
+  VERSION_BYTES,
+} from '../../core/transaction/byte-cursor.js';
+import type { Attempt, Intent, Lock, LockWrite, PendingWrite, Release } from '../../core/register/intent.js';
 import { SLOT_COUNT } from '../../core/transaction/slot.js';
 import {
   TRANSACTION_ACTIONS,
@@ -24,10 +32,12 @@ import {
 import { CodecError } from './codec-error.js';
 
 type Transactional = Transaction | Lock | Release;
-type Write = Pick<PendingWrite, 'value' | 'encoding'> | null;
+type Write = Pick<PendingWrite, 'value' | 'encoding'> | Addition | null;
 
 const KINDS = ['transaction', 'lock', 'release'] as const;
-const WRITES = ['none', 'delete', 'bytes', 'msgpack'] as const;
+const STORED_WRITES = ['none', 'delete', 'bytes', 'msgpack'] as const;
+/** The further kinds need wire version 13, and are never stored (rule 26c). */
+const WRITES = [...STORED_WRITES, 'bytes, kept expiry', 'msgpack, kept expiry', 'increment'] as const;
 const UNCHECKED = 0;
 const ABSENT = 1;
 const VERSION = 2;
@@ -68,7 +78,7 @@ export function decodeTransactional(bytes: Uint8Array, expect: Expectation | nul
 }
 
 export function intentBytes({ write }: Intent): number {
-  return ATTEMPT_BYTES + 2 + 8 + VERSION_BYTES + writeBytes(write);
+  return ATTEMPT_BYTES + 2 + 8 + VERSION_BYTES + writeBytes(write, write?.expiresAt);
 }
 
 /** Returns the end offset. */
@@ -88,18 +98,25 @@ export function readIntent(bytes: Uint8Array, at: number): Intent {
     const reader = new ByteReader(bytes, at);
     const attempt = readAttempt(reader);
     const holdMs = reader.uint16();
-    return { attempt, holdMs, recoverAt: reader.uint64(), stamp: reader.version(), write: readWrite(reader) };
+    const recoverAt = reader.uint64();
+    const stamp = reader.version();
+    const kind = STORED_WRITES[reader.uint8(STORED_WRITES.length - 1)]!;
+    return { attempt, holdMs, recoverAt, stamp, write: readStoredWrite(reader, kind) };
   } catch (cause) {
     throw new CodecError(`the key's transaction lock is malformed: ${messageOf(cause)}`, { cause });
   }
 }
 
 function bodyBytes(mutation: Transactional): number {
-  if (mutation.kind === 'lock') return ATTEMPT_BYTES + 2 + 1 + writeBytes(mutation.write);
+  if (mutation.kind === 'lock') return ATTEMPT_BYTES + 2 + 1 + writeBytes(mutation.write, mutation.write?.expiresAt);
   if (mutation.kind === 'release') return ID_BYTES + 1 + (mutation.stamp === null ? 0 : VERSION_BYTES);
   let bytes = 1 + 2;
   for (const { key, expect, write } of mutation.items)
-    bytes += textBytes(key) + 1 + (expect === null || expect === 'absent' ? 0 : VERSION_BYTES) + writeBytes(write);
+    bytes +=
+      textBytes(key) +
+      1 +
+      (expect === null || expect === 'absent' ? 0 : VERSION_BYTES) +
+      writeBytes(write, write?.ttlMs);
   return bytes;
 }
 
@@ -131,6 +148,7 @@ function readItem(reader: ByteReader): TransactionItem {
   const check = reader.uint8(VERSION);
   const expect = check === UNCHECKED ? null : check === ABSENT ? 'absent' : reader.version();
   const write = readWrite(reader);
+  if (isAddition(write)) return { key, expect, write: makeIncrement(write.by, write, write.expiresAt) };
   return { key, expect, write: write && { value: write.value, encoding: write.encoding, ttlMs: write.expiresAt } };
 }
 
@@ -149,19 +167,33 @@ function readAttempt(reader: ByteReader): Attempt {
   };
 }
 
-function writeBytes(write: Write): number {
-  return write?.value == null ? 1 : 1 + 4 + write.value.length + 8;
+function writeBytes(write: Write, expiry = 0): number {
+  if (isAddition(write)) return 1 + 3 * SIGNED_BYTES + 8;
+  return write?.value == null ? 1 : 1 + 4 + write.value.length + (expiry === KEEP_EXPIRY ? 0 : 8);
 }
 
 function writeWrite(writer: ByteWriter, write: Write, expiry = 0): void {
-  writer.uint8(WRITES.indexOf(write === null ? 'none' : write.value === null ? 'delete' : write.encoding));
-  if (write?.value == null) return;
+  if (isAddition(write)) {
+    writer.uint8(WRITES.indexOf('increment'));
+    for (const field of [write.by, write.min, write.max]) writer.signed(field);
+    return writer.uint64(expiry);
+  }
+  if (write?.value == null) return writer.uint8(WRITES.indexOf(write === null ? 'none' : 'delete'));
+  writer.uint8(WRITES.indexOf(expiry === KEEP_EXPIRY ? `${write.encoding}, kept expiry` : write.encoding));
   writer.block(write.value);
-  writer.uint64(expiry);
+  if (expiry !== KEEP_EXPIRY) writer.uint64(expiry);
 }
 
-function readWrite(reader: ByteReader): PendingWrite | null {
+function readWrite(reader: ByteReader): LockWrite | null {
   const kind = WRITES[reader.uint8(WRITES.length - 1)]!;
+  if (kind === 'increment')
+    return { kind, by: reader.signed(), min: reader.signed(), max: reader.signed(), expiresAt: reader.uint64() };
+  if (kind === 'bytes, kept expiry') return { value: reader.block(), encoding: 'bytes', expiresAt: KEEP_EXPIRY };
+  if (kind === 'msgpack, kept expiry') return { value: reader.block(), encoding: 'msgpack', expiresAt: KEEP_EXPIRY };
+  return readStoredWrite(reader, kind);
+}
+
+function readStoredWrite(reader: ByteReader, kind: (typeof STORED_WRITES)[number]): PendingWrite | null {
   if (kind === 'none') return null;
   if (kind === 'delete') return { value: null, encoding: 'bytes', expiresAt: 0 };
   return { value: reader.block(), encoding: kind, expiresAt: reader.uint64() };

@@ -1,7 +1,7 @@
 import { checkOptions } from '../../core/option-names.js';
 import type { Expectation } from '../../core/register/operation.js';
 import { sameVersion } from '../../core/register/version.js';
-import { TRANSACTION_KEYS_MAX, type ItemWrite, type TransactionItem } from '../../core/register/transaction.js';
+import { TRANSACTION_KEYS_MAX, type TransactionItem, type ValueWrite } from '../../core/register/transaction.js';
 import type { EncodedValue } from '../../ports/value-codec.js';
 import { checkKey, refuse } from '../calls/settings.js';
 import { checkTtl, expectationOf } from '../calls/writes.js';
@@ -9,7 +9,7 @@ import { ATOMIC_PUT, COMMIT, type AtomicPutOptions, type CommitOptions, type Com
 import type { Warn } from '../../core/warnings.js';
 import type { GetResult } from '../results.js';
 
-export const DELETION: ItemWrite = { value: null, encoding: 'bytes', ttlMs: 0 };
+export const DELETION: ValueWrite = { value: null, encoding: 'bytes', ttlMs: 0 };
 
 type Expected = string | Pick<GetResult, 'found' | 'version'>;
 

@@ -1,5 +1,5 @@
 /** Holds the reads and writes of one run of a transaction's function. */
-import { TRANSACTION_KEYS_MAX, type ItemWrite, type TransactionItem } from '../../core/register/transaction.js';
+import { TRANSACTION_KEYS_MAX, type ValueWrite, type TransactionItem } from '../../core/register/transaction.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { checkKey, refuse } from '../calls/settings.js';
@@ -13,7 +13,7 @@ import type { AtomicPutOptions, TransactionRead } from './types.js';
 interface BufferedKey {
   read?: Promise<Snapshot>;
   /** A promise if an asynchronous schema validates the value. */
-  write?: MaybePromise<ItemWrite>;
+  write?: MaybePromise<ValueWrite>;
 }
 
 export class TransactionBuffer {
@@ -38,7 +38,7 @@ export class TransactionBuffer {
     const { dispatch } = this.deps;
     const buffered = this.#use(key);
     const ttlMs = ttlOfPut(options, dispatch.warn);
-    buffered.write = andThen(validate(), ({ stored }): ItemWrite => {
+    buffered.write = andThen(validate(), ({ stored }): ValueWrite => {
       const { bytes, encoding } = dispatch.encode(stored);
       return { value: bytes, encoding, ttlMs };
     });
@@ -84,7 +84,7 @@ export class TransactionBuffer {
   }
 }
 
-function stateAfter({ value, encoding }: ItemWrite): Pick<Snapshot, 'encoded' | 'version' | 'expiresAtMs'> {
+function stateAfter({ value, encoding }: ValueWrite): Pick<Snapshot, 'encoded' | 'version' | 'expiresAtMs'> {
   const encoded = value === null ? undefined : { bytes: value, encoding };
   return { encoded, version: undefined, expiresAtMs: undefined };
 }

@@ -41,6 +41,8 @@ export interface AtomicPutOptions {
 export interface CommitResult {
   /** Has no `version`, because each key gets its own. */
   readonly receipt: Receipt;
+  /** The new value of each incremented key. Undefined if there is none, or if the commit is a replay. */
+  readonly counters?: Readonly<Record<string, number>> | undefined;
 }
 
 export type TransactionResolution = Pick<Resolution, 'outcome' | 'receipt' | 'reason'>;

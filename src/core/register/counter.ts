@@ -1,12 +1,16 @@
 /** The arithmetic of `increment` (docs/protocol.md rule 26). */
 import { decodeInteger, encodeInteger, type StoredValue } from './stored-integer.js';
 
-export interface Increment {
+/** The part that an increment of one key and the lock of a transaction's increment share. */
+export interface Addition {
   readonly kind: 'increment';
   readonly by: number;
   /** Inclusive bounds of the new value. */
   readonly min: number;
   readonly max: number;
+}
+
+export interface Increment extends Addition {
   /** The time to live if the increment creates the value; 0 for none. An existing value keeps its expiry. */
   readonly ttlMs: number;
   readonly expect: null;
@@ -35,8 +39,13 @@ export function makeIncrement(by: number, { min = -Infinity, max = Infinity }: B
   };
 }
 
+/** Whether the write of a transaction's item or lock is an increment. */
+export function isAddition<Write extends object>(write: Write | null): write is Extract<Write, Addition> {
+  return write !== null && 'by' in write;
+}
+
 /** Returns an error message if the amount or the bounds are invalid. */
-export function incrementProblem(increment: Increment): string | undefined {
+export function incrementProblem(increment: Addition): string | undefined {
   const name = (['by', 'min', 'max'] as const).find((field) => !Number.isSafeInteger(increment[field]));
   if (name !== undefined) return `${name} must be a whole number within ±${Number.MAX_SAFE_INTEGER}`;
   const { min, max } = increment;
@@ -46,7 +55,7 @@ export function incrementProblem(increment: Increment): string | undefined {
 /** Adds to a stored value and keeps its format. A key without a value counts as the number 0. */
 export function addTo(
   { value, encoding }: { readonly value: Uint8Array | null; readonly encoding: StoredValue['encoding'] },
-  { by, min, max }: Increment,
+  { by, min, max }: Addition,
 ): { readonly sum: number; readonly stored: StoredValue } | CounterFailure {
   const current = value === null ? ({ integer: 0, format: 'number' } as const) : decodeInteger({ value, encoding });
   if (current === undefined) return 'not-integer';

@@ -1,5 +1,6 @@
 /** Intents, and the two steps that add and remove them (docs/protocol.md rules T1 and T2). */
 import type { Micros } from './ballot.js';
+import { isAddition, type Addition } from './counter.js';
 import { sameVersion, type Version } from './version.js';
 
 /** How long after its creation a replica recovers an intent that nobody waits for (rule T9). */
@@ -37,9 +38,19 @@ export interface Intent {
   readonly write: PendingWrite | null;
 }
 
-/** Its reply has the intent's stamp as the version if there is a write, and otherwise the key's version. */
-export interface Lock extends Pick<Intent, 'attempt' | 'holdMs' | 'write'> {
+/**
+ * The write from which a lock computes its pending write. The `expiresAt` of a value may be `KEEP_EXPIRY`. That of an
+ * increment applies only if the key has no value.
+ */
+export type LockWrite = PendingWrite | (Addition & Pick<PendingWrite, 'expiresAt'>);
+
+/**
+ * Its reply has the intent's stamp as the version if there is a write, and otherwise the key's version. If the check
+ * holds, the reply's `counter` is the result of an increment. A refused increment is a failed condition.
+ */
+export interface Lock extends Pick<Intent, 'attempt' | 'holdMs'> {
   readonly kind: 'lock';
+  readonly write: LockWrite | null;
   readonly expect: 'absent' | Version | null;
   /** Whether to wait for another attempt's intent, instead of answering that the key is locked. */
   readonly waits: boolean;
@@ -62,7 +73,7 @@ export function sameIntent(a: Intent | null, b: Intent | null): boolean {
   return sameVersion(a.stamp, b.stamp) && sameAttempt(a.attempt, b.attempt);
 }
 
-/** Returns the size of the value that the intent or lock would store. */
-export function pendingBytes({ write }: Pick<Intent, 'write'>): number {
-  return write?.value?.length ?? 0;
+/** Returns the size of the value that an intent, a lock or an item carries. */
+export function pendingBytes({ write }: { readonly write: Pick<PendingWrite, 'value'> | Addition | null }): number {
+  return isAddition(write) ? 0 : (write?.value?.length ?? 0);
 }

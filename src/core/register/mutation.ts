@@ -4,9 +4,18 @@ import { expiryOf, isLookUp, isTentative, KEEP_EXPIRY, type Mutation, type Opera
 import { State, type StateFields } from './state.js';
 import { OpWindow, type WindowEntry } from './op-window.js';
 import { sameVersion, versionOf, type Version } from './version.js';
-import { addTo, type CounterResult, type Increment } from './counter.js';
+import { addTo, isAddition, type CounterFailure, type CounterResult, type Increment } from './counter.js';
 import { counterEntry, recordedCounter } from './counter-entry.js';
-import { INTENT_LIFETIME_MS, sameAttempt, type Intent, type Lock, type Release } from './intent.js';
+import {
+  INTENT_LIFETIME_MS,
+  sameAttempt,
+  type Intent,
+  type Lock,
+  type LockWrite,
+  type PendingWrite,
+  type Release,
+} from './intent.js';
+import { decodeInteger } from './stored-integer.js';
 
 export type Outcome =
   | {
@@ -193,16 +202,35 @@ function expire(draft: Draft, version: Version, now: Micros): void {
 
 /** Rule T1. The key has no intent, or this attempt's. */
 function applyLock(draft: Draft, lock: Lock, stamp: Version, now: Micros): Outcome {
-  const { attempt, holdMs, write } = lock;
+  const { attempt, holdMs } = lock;
+  let failure: CounterFailure | undefined;
   if (draft.intent === null) {
     expire(draft, stamp, now);
     const recoverAt = Math.floor(now) + INTENT_LIFETIME_MS * 1_000;
-    if (holds(draft, lock)) draft.intent = { attempt, holdMs, recoverAt, stamp, write };
+    if (holds(draft, lock)) {
+      const write = lock.write && pendingWriteOf(draft, lock.write);
+      if (typeof write === 'string') failure = write;
+      else draft.intent = { attempt, holdMs, recoverAt, stamp, write };
+    }
   }
   const { intent, weak } = draft;
-  const version = intent === null || write === null ? draft.version : intent.stamp;
+  const version = intent === null || lock.write === null ? draft.version : intent.stamp;
   const kind = intent === null ? 'mismatch' : 'applied';
-  return { kind, version, existed: draft.value !== null, weak, replayed: false, keepsValue: true };
+  const outcome: Decided = { kind, version, existed: draft.value !== null, weak, replayed: false, keepsValue: true };
+  return isAddition(lock.write) ? { ...outcome, counter: failure ?? pendingSum(intent?.write) } : outcome;
+}
+
+function pendingWriteOf(draft: Draft, write: LockWrite): PendingWrite | CounterFailure {
+  const existed = draft.value !== null;
+  if (!isAddition(write))
+    return write.expiresAt === KEEP_EXPIRY ? { ...write, expiresAt: existed ? draft.expiresAt : 0 } : write;
+  const result = addTo(draft, write);
+  if (typeof result === 'string') return result;
+  return { ...result.stored, expiresAt: existed ? draft.expiresAt : write.expiresAt };
+}
+
+function pendingSum(write: PendingWrite | null | undefined): number | undefined {
+  return write?.value == null ? undefined : decodeInteger({ value: write.value, encoding: write.encoding })?.integer;
 }
 
 /** Rule T2. */

@@ -3,7 +3,7 @@ import type { Ballot, Micros } from './ballot.js';
 import { hashBytes, hashText } from '../hash.js';
 import type { ValueEncoding } from './state.js';
 import { formatVersion, NO_VERSION, sameVersion, type Version } from './version.js';
-import type { Increment } from './counter.js';
+import { isAddition, type Increment } from './counter.js';
 import { pendingBytes, type Lock, type Release } from './intent.js';
 import { transactionBytes, transactionFingerprint, type Transaction } from './transaction.js';
 
@@ -43,6 +43,13 @@ export function isTransactional(mutation: Mutation): mutation is Transaction | L
   return mutation.kind === 'transaction' || isStep(mutation);
 }
 
+/** Whether a transaction or a lock has a write that depends on its key's state: an increment, or a kept expiry. */
+export function hasComputedWrite(mutation: Mutation): boolean {
+  if (mutation.kind === 'lock') return isAddition(mutation.write) || mutation.write?.expiresAt === KEEP_EXPIRY;
+  if (mutation.kind !== 'transaction') return false;
+  return mutation.items.some(({ write }) => isAddition(write) || write?.ttlMs === KEEP_EXPIRY);
+}
+
 export function isTentative(mutation: Mutation): boolean {
   return mutation.kind === 'put' && mutation.isTentative === true;
 }
@@ -64,7 +71,7 @@ export function receiptOperation({ kind }: Mutation): 'put' | 'delete' {
   return kind === 'delete' ? kind : 'put';
 }
 
-/** A `ttlMs` value that makes a compare-and-set keep the expiry time of the value that it replaces. */
+/** A `ttlMs` value that makes a write keep the expiry time of the value that it replaces. */
 export const KEEP_EXPIRY = -1;
 
 /**

@@ -1,6 +1,8 @@
 /** A client's request to change or read several keys atomically (docs/protocol.md). */
 import { VALUE_BYTES_MAX } from '../defaults.js';
 import { hashBytes, hashText } from '../hash.js';
+import { isAddition, type Increment } from './counter.js';
+import { pendingBytes } from './intent.js';
 import type { ValueEncoding } from './state.js';
 import { formatVersion, type Version } from './version.js';
 
@@ -19,13 +21,20 @@ export const TRANSACTION_BYTES_MAX = VALUE_BYTES_MAX;
 export const TRANSACTION_ACTIONS = ['commit', 'try', 'validate', 'snapshot', 'resolve'] as const;
 export type TransactionAction = (typeof TRANSACTION_ACTIONS)[number];
 
-export interface ItemWrite {
+export interface ValueWrite {
   /** Null deletes the key. */
   readonly value: Uint8Array | null;
   readonly encoding: ValueEncoding;
-  /** 0 for no expiry. */
+  /** 0 for no expiry. `KEEP_EXPIRY` keeps that of the replaced value, if there is one, and needs no check. */
   readonly ttlMs: number;
 }
+
+/**
+ * An item has one write, so the SDK combines a key's calls. It computes an increment that follows a put or a delete
+ * with `addTo`. Increments a and b become one of `a.by + b.by` with the TTL of a, whose bounds are those of b,
+ * intersected with those of a shifted by `b.by`.
+ */
+export type ItemWrite = ValueWrite | Increment;
 
 export interface TransactionItem {
   readonly key: string;
@@ -47,16 +56,13 @@ export function transactionOf(action: TransactionAction, items: readonly Transac
 }
 
 /** The encoded size of an item without its key and value, at most. */
-const ITEM_BYTES = 38;
+const ITEM_BYTES = 61;
 /** Maximum UTF-8 bytes per UTF-16 code unit. */
 const UNIT_BYTES = 3;
 
 /** Returns an upper bound on the encoded size of the items. */
 export function transactionBytes({ items }: Transaction): number {
-  return items.reduce(
-    (sum, { key, write }) => sum + ITEM_BYTES + UNIT_BYTES * key.length + (write?.value?.length ?? 0),
-    0,
-  );
+  return items.reduce((sum, item) => sum + ITEM_BYTES + UNIT_BYTES * item.key.length + pendingBytes(item), 0);
 }
 
 /** Idempotency records store the fingerprint, so its computation is a stored format. */
@@ -66,9 +72,13 @@ export function transactionFingerprint({ action, items }: Transaction): number {
   for (const { key, expect, write } of items) {
     hash = hashText(key, hash);
     hash = hashText(expect === null ? '' : expect === 'absent' ? expect : formatVersion(expect), hash);
-    if (write === null) continue;
-    hash = write.value === null ? hashText('delete', hash) : hashText(`${write.encoding} ${write.ttlMs}`, hash);
-    if (write.value !== null) hash = hashBytes(write.value, hash);
+    if (write !== null) hash = hashWrite(write, hash);
   }
   return hash;
+}
+
+function hashWrite(write: ItemWrite, hash: number): number {
+  if (isAddition(write)) return hashText(`increment ${write.by} ${write.min} ${write.max} ${write.ttlMs}`, hash);
+  if (write.value === null) return hashText('delete', hash);
+  return hashBytes(write.value, hashText(`${write.encoding} ${write.ttlMs}`, hash));
 }

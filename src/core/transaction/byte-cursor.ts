@@ -14,6 +14,7 @@ import {
 import type { Version } from '../register/version.js';
 import type { AttemptId } from '../register/intent.js';
 
+export const SIGNED_BYTES = 1 + 8;
 export const ID_BYTES = 8 + INCARNATION_BYTES;
 export const VERSION_BYTES = ID_BYTES + 4 + 2;
 /** Shorter ASCII strings are converted faster by a loop than by a native call. */
@@ -47,6 +48,12 @@ export class ByteWriter {
 
   uint64(value: number): void {
     writeUint64(this.bytes, this.#take(8), value);
+  }
+
+  /** A sign byte and the magnitude. */
+  signed(value: number): void {
+    this.uint8(Number(value < 0));
+    this.uint64(Math.abs(value));
   }
 
   id({ time, incarnation }: AttemptId): void {
@@ -100,6 +107,10 @@ export class ByteReader {
 
   uint64(): number {
     return atMost(readUint64(this.bytes, this.#take(8)), Number.MAX_SAFE_INTEGER);
+  }
+
+  signed(): number {
+    return this.uint8(1) === 1 ? 0 - this.uint64() : this.uint64();
   }
 
   incarnation(): string {

@@ -2,8 +2,9 @@
 import type { ReceiptShape } from '../receipt.js';
 import type { Found } from '../refusals.js';
 import { NO_BALLOT } from '../register/ballot.js';
+import type { CounterFailure } from '../register/counter.js';
 import { NO_VERSION } from '../register/version.js';
-import type { ErrorReply, PageReply, Reply, ValueReply } from '../request.js';
+import type { ErrorReply, MutateReply, PageReply, Reply, ValueReply } from '../request.js';
 import type { Transaction } from '../register/transaction.js';
 
 /** Answers a lock that does not wait for another attempt's intent, and a tentative put whose condition failed. */
@@ -25,8 +26,22 @@ export function isMismatch(reply: Reply): reply is ErrorReply & Found {
   return reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED';
 }
 
-/** `item` is the index of the item whose check failed, if it is known. `found` then describes that item's key. */
-export function checkFailed({ items }: Transaction, item: number | undefined, found: Found): ErrorReply {
+/** Adds the sums of a commit's increments. `locks` are the replies to its locks, in key order. */
+export function withSums(reply: MutateReply, locks: readonly Pick<MutateReply, 'counter'>[]): MutateReply {
+  const sums = locks.map(({ counter }) => counter).filter((counter) => typeof counter === 'number');
+  return { ...reply, ...(sums.length > 0 && { sums }) };
+}
+
+/**
+ * `item` is the index of the item whose check or increment failed, if it is known. `found` then describes that item's
+ * key.
+ */
+export function checkFailed(
+  { items }: Transaction,
+  item: number | undefined,
+  found: Found,
+  incrementFailure?: CounterFailure,
+): ErrorReply {
   const failed = item === undefined ? undefined : items[item];
   const state = !found.existed
     ? 'has no value'
@@ -40,7 +55,7 @@ export function checkFailed({ items }: Transaction, item: number | undefined, fo
   const message = `${cause}. Nothing was changed`;
   const error = { code: 'CONDITION_FAILED', message, definite: true, retryable: false } as const;
   if (failed === undefined) return { ...found, version: undefined, existed: undefined, kind: 'error', error };
-  return { ...found, kind: 'error', error, counter: item };
+  return { ...found, kind: 'error', error: { ...error, incrementFailure }, counter: item };
 }
 
 /** Returns the key whose check failed, if the reply names one. */

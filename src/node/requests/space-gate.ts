@@ -5,6 +5,7 @@
 import { REPLACEMENT_BYTES_MAX } from '../../core/disk-space.js';
 import { majority, requiredReplicas, type Level } from '../../core/level.js';
 import * as refusals from '../../core/refusals.js';
+import { isAddition } from '../../core/register/counter.js';
 import { payloadBytes, type Mutation } from '../../core/register/operation.js';
 import { sameVersion, type Version } from '../../core/register/version.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/request.js';
@@ -46,7 +47,8 @@ export class SpaceGate {
   #refusalOf({ replicas, level }: PendingRequest, mutation: Mutation): ErrorReply | undefined {
     if (mutation.kind !== 'transaction') return this.#refusalAt(replicas, level);
     for (const { key, write } of mutation.items) {
-      const refusal = write?.value == null ? undefined : this.#refusalAt(this.context.ring.replicasOf(key), 'QUORUM');
+      if (!isAddition(write) && write?.value == null) continue;
+      const refusal = this.#refusalAt(this.context.ring.replicasOf(key), 'QUORUM');
       if (refusal !== undefined) return refusal;
     }
     return undefined;

@@ -12,11 +12,13 @@ import { areOfDifferentUsers, isSameOperation } from '../../core/operation-user.
 import type { ReceiptShape } from '../../core/receipt.js';
 import * as refusals from '../../core/refusals.js';
 import { maxBallot, NO_BALLOT } from '../../core/register/ballot.js';
-import { makeOperation, type Operation } from '../../core/register/operation.js';
+import { isAddition } from '../../core/register/counter.js';
+import type { LockWrite } from '../../core/register/intent.js';
+import { KEEP_EXPIRY, makeOperation, type Operation } from '../../core/register/operation.js';
 import { NO_VERSION } from '../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply } from '../../core/request.js';
-import { checkFailed, isMismatch } from '../../core/transaction/transaction-replies.js';
-import type { Transaction } from '../../core/register/transaction.js';
+import { checkFailed, isMismatch, withSums } from '../../core/transaction/transaction-replies.js';
+import type { ItemWrite, Transaction } from '../../core/register/transaction.js';
 import { serverMicros } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { Attempts, type TransactionDeps } from './attempts.js';
@@ -24,7 +26,7 @@ import type { LockItem } from './lock-round.js';
 import type { Decision } from './slots.js';
 import { transactionReceipt } from './transaction-receipt.js';
 
-type Steps = readonly Pick<MutateReply, 'receipt' | 'accepted'>[];
+type Steps = readonly Pick<MutateReply, 'receipt' | 'accepted' | 'counter'>[];
 
 /** The record is written before the locks are answered, so a replay cannot claim more than `quorum`. */
 const APPLIED: RecordedOutcome = {
@@ -56,7 +58,9 @@ export class CommitCall extends Attempts {
   protected onMismatch(index: number, found: ErrorReply & refusals.Found): void {
     const item = this.pending.request.name === null ? index : index - 1;
     if (item < 0) return this.#replayRecord();
-    this.#recordFailure({ ...NOT_APPLIED, existed: found.existed, version: found.version, counter: item }, [found]);
+    const { existed, version, counter } = found;
+    const incrementFailure = typeof counter === 'string' ? counter : undefined;
+    this.#recordFailure({ ...NOT_APPLIED, existed, version, counter: item, incrementFailure }, [found]);
   }
 
   protected onDecided(reply: MutateReply | (ErrorReply & refusals.Found), locks: Steps): void {
@@ -130,27 +134,38 @@ export class CommitCall extends Attempts {
   #answer(outcome: RecordedOutcome, last: ReceiptShape, earlier: Steps, replayed: boolean): void {
     const { context } = this.deps;
     const { pending } = this;
-    const { applied, version, existed, accepted, counter } = outcome;
+    const { applied, version, existed, accepted, counter, incrementFailure } = outcome;
     const receipt = transactionReceipt(context, pending, { operation: 'put', last, earlier, replayed });
     const micros = serverMicros(context.clock, pending.startedMs);
-    if (applied) return pending.answer({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros });
+    if (applied) {
+      const reply = { kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros } as const;
+      // A replayed decision may be that of another attempt, whose locks computed other sums (rule T1).
+      return pending.answer(last.replayed && !this.#isDecidedByRecord ? reply : withSums(reply, earlier));
+    }
     const found = { version, existed: existed === true, accepted, receipt, serverMicros: micros };
-    pending.answer(checkFailed(this.#transaction, typeof counter === 'number' ? counter : undefined, found));
+    const item = typeof counter === 'number' ? counter : undefined;
+    pending.answer(checkFailed(this.#transaction, item, found, incrementFailure));
   }
 }
 
 /** The idempotency record comes first, because reserved keys sort before all others. */
 function lockItemsOf({ operation, name }: MutateRequest, { action, items }: Transaction): LockItem[] {
-  const expiry = (ttlMs: number): number => (ttlMs === 0 ? 0 : operation.id.time + ttlMs * 1_000);
+  const expiry = (ttlMs: number): number =>
+    ttlMs === 0 || ttlMs === KEEP_EXPIRY ? ttlMs : operation.id.time + ttlMs * 1_000;
   const locks = items.map(({ key, expect, write }): LockItem => ({
     key,
     expect,
-    write: write && { value: write.value, encoding: write.encoding, expiresAt: expiry(write.ttlMs) },
+    write: write && lockWriteOf(write, expiry(write.ttlMs)),
   }));
   if (name === null) return locks;
   const value = encodeIdempotencyRecord(recordOf(operation, APPLIED));
   const write = { value, encoding: 'bytes', expiresAt: expiry(IDEMPOTENCY_LIFETIME_MS) } as const;
   return [{ key: idempotencyRecordKey(name), expect: 'absent', write: action === 'validate' ? null : write }, ...locks];
+}
+
+function lockWriteOf(write: ItemWrite, expiresAt: number): LockWrite {
+  if (isAddition(write)) return { kind: write.kind, by: write.by, min: write.min, max: write.max, expiresAt };
+  return { value: write.value, encoding: write.encoding, expiresAt };
 }
 
 /** The empty target key makes a single-key write with the same idempotency key fail with OP_MISMATCH. */

@@ -4,7 +4,7 @@ import { LOOK_UP, makeOperation, type Expectation, type Mutation } from '../../.
 import type { MutateRequest, Reply, Request, ValueReply } from '../../../src/core/request.js';
 import { slotKey } from '../../../src/core/transaction/slot.js';
 import { failedKeyOf, isMismatch, snapshotIn } from '../../../src/core/transaction/transaction-replies.js';
-import { transactionOf, type TransactionItem } from '../../../src/core/register/transaction.js';
+import { transactionOf, type TransactionItem, type ValueWrite } from '../../../src/core/register/transaction.js';
 import { text } from '../checkers/recorder.js';
 import { describeReply } from '../checkers/transcript.js';
 import { Violation } from '../checkers/violation.js';
@@ -102,7 +102,9 @@ export class TransactionWorkload {
     const reads = items
       .filter(({ expect }) => expect !== null)
       .map(({ key }) => [key, this.#seen.get(key)?.value ?? null]);
-    const writes = items.filter(({ write }) => write !== null).map(({ key, write }) => [key, write!.value && name]);
+    const writes = items
+      .filter(({ write }) => write !== null)
+      .map(({ key, write }) => [key, (write as ValueWrite).value && name]);
     const step = this.#addStep(name, this.#events++, {
       reads: Object.fromEntries(reads) as Values,
       writes: Object.fromEntries(writes) as Values,
@@ -291,6 +293,6 @@ export class TransactionWorkload {
 }
 
 function singleWrite({ expect, write }: TransactionItem): Mutation {
-  const { value, encoding, ttlMs } = write!;
+  const { value, encoding, ttlMs } = write as ValueWrite;
   return value === null ? { kind: 'delete', expect } : { kind: 'put', value, encoding, ttlMs, expect };
 }
