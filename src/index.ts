@@ -11,6 +11,7 @@ import { lazyChangeTransport } from './adapters/grpc/watch/lazy-transport.js';
 import { loadModule } from './adapters/system/load-module.js';
 import { systemClock } from './adapters/system/system-clock.js';
 import { systemContexts } from './adapters/system/system-contexts.js';
+import { systemStacks } from './adapters/system/system-stacks.js';
 import { systemRandom } from './adapters/system/system-random.js';
 import { warnOnce } from './adapters/system/process-warnings.js';
 import { hmacCursorSeal } from './adapters/system/cursor-signing.js';
@@ -214,7 +215,7 @@ async function openClient(
   const { nodes, attemptTimeoutMs } = backend;
   const { transport, changes } = mapAddress ? withAddressMapping(backend, mapAddress) : backend;
   const settings = settingsOf({ attemptTimeoutMs, ...asked }, nodes);
-  const deps = { ...SYSTEM_DEPS, contexts: systemContexts, seal: hmacCursorSeal, warn: warnOnce };
+  const deps = { ...SYSTEM_DEPS, contexts: systemContexts, stacks: systemStacks, seal: hmacCursorSeal, warn: warnOnce };
   return Client.open(settings, { ...deps, codec, transport, changes });
 }
 

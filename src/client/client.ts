@@ -2,6 +2,7 @@ import type { Level } from '../core/level.js';
 import { checkOptions } from '../core/option-names.js';
 import type { ValueReply } from '../core/request.js';
 import { NO_CONTEXTS, type AsyncContexts } from '../ports/async-contexts.js';
+import type { CallStacks } from '../ports/call-stacks.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
 import type { ChangeTransport } from '../ports/changes.js';
 import type { ValueCodec } from '../ports/value-codec.js';
@@ -50,6 +51,8 @@ const ANY_LEVEL = {};
 export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts'> {
   /** Default: async contexts are neither restored nor left. */
   readonly contexts?: AsyncContexts;
+  /** Default: a direct write inside a transaction's function causes no warning. */
+  readonly stacks?: CallStacks;
   readonly codec: ValueCodec;
   readonly seal: CursorSigner;
   readonly changes: ChangeTransport;

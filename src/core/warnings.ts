@@ -4,7 +4,8 @@ export type WarningCode =
   | 'FULCRUM_IGNORED_ENTRY_FIELD'
   | 'FULCRUM_TRANSACTION_POLICY'
   | 'FULCRUM_UNDEFINED_EXPECT'
-  | 'FULCRUM_VALUE_PART_DROPPED';
+  | 'FULCRUM_VALUE_PART_DROPPED'
+  | 'FULCRUM_WRITE_OUTSIDE_TRANSACTION';
 
 /** Called for every occurrence. The implementation suppresses repetitions. */
 export type Warn = (code: WarningCode, message: string) => void;

@@ -1,7 +1,7 @@
 import type { ExecutionContext } from 'ava';
 import { hmacCursorSeal } from '../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
-import { Client } from '../../src/client/client.js';
+import { Client, type ClientDeps } from '../../src/client/client.js';
 import type { SeedNode } from '../../src/client/nodes/node-pool.js';
 import { settingsOf } from '../../src/client/calls/settings.js';
 import type { ClientOptions } from '../../src/client/calls/options.js';
@@ -36,14 +36,14 @@ export function createFixture(options: FakeClusterOptions = {}): ClientFixture {
 
 /** The returned promise settles only if the test advances the fake clock. */
 export function opening(
-  { clock, cluster }: ClientFixture,
+  { clock, cluster, deps: extra }: ClientFixture & { readonly deps?: Partial<ClientDeps> },
   given: readonly SeedNode[] = [{ address: cluster.addressOf('n1') }],
   options: ClientOptions = {},
   random: Random = HALF,
   changes: ChangeTransport = NO_CHANGES,
 ): Promise<Client> {
   const values = { codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
-  const deps = { transport: cluster, changes, clock, random, ...values };
+  const deps = { transport: cluster, changes, clock, random, ...values, ...extra };
   return Client.open(settingsOf(options, given), deps);
 }
 

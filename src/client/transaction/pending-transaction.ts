@@ -13,9 +13,10 @@ import {
   WRITE_RESERVE_MS,
   WRITE_RESERVE_SHARE,
 } from '../update/retry-limits.js';
+import { evaluate, type Evaluated } from './evaluate.js';
 import { ReservedReads, type ReadContext } from './reserved-reads.js';
 import { TransactionBuffer } from './transaction-buffer.js';
-import { Transaction } from './transaction.js';
+import type { Transaction } from './transaction.js';
 import type { Transactions } from './transactions.js';
 
 export interface TransactionContext extends ReadContext {
@@ -30,11 +31,6 @@ export interface TransactionPlan {
   readonly attemptsMax: number;
   readonly opId: string | undefined;
   readonly signal: AbortSignal | undefined;
-}
-
-interface Evaluated {
-  readonly outcome: { readonly value: unknown } | { readonly error: unknown };
-  readonly items: readonly TransactionItem[];
 }
 
 interface Committed {
@@ -93,19 +89,9 @@ export class PendingTransaction {
     return result as T;
   }
 
-  async #evaluate(): Promise<Evaluated> {
-    const { run } = this.plan;
-    const buffer = (this.#buffer = new TransactionBuffer(this.context, (key) => this.#reads.read(key)));
-    let outcome: Evaluated['outcome'];
-    try {
-      outcome = { value: await run(new Transaction(buffer)) };
-      buffer.end();
-      await buffer.validated();
-    } catch (error) {
-      buffer.end();
-      outcome = { error };
-    }
-    return { outcome, items: await buffer.items('value' in outcome) };
+  #evaluate(): Promise<Evaluated> {
+    this.#buffer = new TransactionBuffer(this.context, (key) => this.#reads.read(key));
+    return evaluate(this.plan.run, this.#buffer);
   }
 
   /** Returns the error of a failed check, and throws any other. */

@@ -1,5 +1,6 @@
 /** Holds the reads and writes of one run of a transaction's function. */
 import { TRANSACTION_KEYS_MAX, type ValueWrite, type TransactionItem } from '../../core/register/transaction.js';
+import type { Clock } from '../../ports/clock.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { checkKey, refuse } from '../calls/settings.js';
@@ -19,14 +20,29 @@ interface BufferedKey {
 export class TransactionBuffer {
   readonly #keys = new Map<string, BufferedKey>();
   readonly #validations: Promise<unknown>[] = [];
-  #isEnded = false;
+  /** One promise per call of `get`, which resolves when the call ends. */
+  readonly #gets: Promise<void>[] = [];
+  #phase: 'running' | 'returned' | 'ended' = 'running';
+  /** The first key that was written after the function had returned. */
+  #lateKey: string | undefined;
 
   constructor(
-    private readonly deps: { readonly codec: ValueCodec; readonly dispatch: Dispatch },
+    private readonly deps: { readonly clock: Clock; readonly codec: ValueCodec; readonly dispatch: Dispatch },
     private readonly read: (key: string) => Promise<Snapshot>,
   ) {}
 
-  async get(key: string): Promise<TransactionRead> {
+  /** `convert` counts as part of the read, so that `finish` also waits for an asynchronous schema. */
+  async get<T>(key: string, convert: (read: TransactionRead) => MaybePromise<T>): Promise<T> {
+    let onEnd!: () => void;
+    this.#gets.push(new Promise((resolve) => (onEnd = resolve)));
+    try {
+      return await convert(await this.#get(key));
+    } finally {
+      onEnd();
+    }
+  }
+
+  async #get(key: string): Promise<TransactionRead> {
     const buffered = this.#use(key);
     const { encoded, version, expiresAtMs } =
       buffered.write === undefined ? await (buffered.read ??= this.read(key)) : stateAfter(await buffered.write);
@@ -36,7 +52,7 @@ export class TransactionBuffer {
 
   put(key: string, validate: () => MaybePromise<{ readonly stored: unknown }>, options: AtomicPutOptions): void {
     const { dispatch } = this.deps;
-    const buffered = this.#use(key);
+    const buffered = this.#useForWrite(key);
     const ttlMs = ttlOfPut(options, dispatch.warn);
     buffered.write = andThen(validate(), ({ stored }): ValueWrite => {
       const { bytes, encoding } = dispatch.encode(stored);
@@ -44,22 +60,37 @@ export class TransactionBuffer {
     });
     if (!(buffered.write instanceof Promise)) return;
     this.#validations.push(buffered.write);
-    // `validated` reports the error.
+    // `finish` reports the error.
     buffered.write.catch(() => undefined);
   }
 
   delete(key: string): void {
-    this.#use(key).write = DELETION;
+    this.#useForWrite(key).write = DELETION;
   }
 
   /** Refuses further reads and writes. */
   end(): void {
-    this.#isEnded = true;
+    this.#phase = 'ended';
   }
 
-  /** Rejects if an asynchronous schema has refused a written value. */
-  async validated(): Promise<void> {
+  /**
+   * Called when the function has returned. Waits for its remaining reads and for the code that they resume, and rejects
+   * if that code writes: it may also have thrown unnoticed, so its writes cannot be taken as complete. Also rejects if an
+   * asynchronous schema has refused a written value.
+   */
+  async finish(): Promise<void> {
+    if (this.#phase === 'running') this.#phase = 'returned';
     await Promise.all(this.#validations);
+    while (this.#gets.length > 0) {
+      await Promise.all(this.#gets.splice(0));
+      await new Promise<void>((resolve) => this.deps.clock.defer(resolve));
+    }
+    this.end();
+    if (this.#lateKey === undefined) return;
+    refuse(
+      `the transaction's function returned before it wrote ${JSON.stringify(this.#lateKey)}. Nothing was written by ` +
+        'this call; await all work that uses `tx`, for example with for…of or Promise.all instead of forEach',
+    );
   }
 
   /** Rejects if a read failed, even if the function caught the error, because that key cannot be checked. */
@@ -73,8 +104,14 @@ export class TransactionBuffer {
     return items;
   }
 
+  /** A late write does not throw, because nobody awaits its caller: the rejection would end the process. */
+  #useForWrite(key: string): BufferedKey {
+    if (this.#phase === 'returned') this.#lateKey ??= key;
+    return this.#use(key);
+  }
+
   #use(key: string): BufferedKey {
-    if (this.#isEnded)
+    if (this.#phase === 'ended')
       refuse('the transaction has ended, so this call had no effect. Use `tx` only until its function returns');
     checkKey(key);
     let buffered = this.#keys.get(key);

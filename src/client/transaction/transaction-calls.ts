@@ -1,4 +1,5 @@
 /** The client's methods for several keys at once. */
+import { NO_STACKS, type CallStacks } from '../../ports/call-stacks.js';
 import type { Engine } from '../calls/engine.js';
 import type { Settings } from '../calls/settings.js';
 import { KeyCalls, type KeyCallsDeps } from '../key-calls.js';
@@ -13,11 +14,11 @@ export abstract class TransactionCalls extends KeyCalls {
   protected readonly transactionRunner: TransactionRunner;
   readonly #transactions: Transactions;
 
-  protected constructor(settings: Settings, engine: Engine, deps: KeyCallsDeps) {
+  protected constructor(settings: Settings, engine: Engine, deps: KeyCallsDeps & { readonly stacks?: CallStacks }) {
     super(settings, engine, deps);
     this.#transactions = new Transactions({ ...deps, engine, dispatch: this.dispatch });
     const context = { ...deps, dispatch: this.dispatch, transactions: this.#transactions };
-    this.transactionRunner = new TransactionRunner(settings, context);
+    this.transactionRunner = new TransactionRunner(settings, context, deps.stacks ?? NO_STACKS);
   }
 
   /**

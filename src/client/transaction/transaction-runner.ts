@@ -1,11 +1,13 @@
 /** The entry point of `client.transaction`: validates a call and tracks it until it ends. */
 import { checkOptions } from '../../core/option-names.js';
+import type { CallStacks } from '../../ports/call-stacks.js';
 import { Aborts } from '../calls/aborts.js';
 import { checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
 import { checkName } from '../calls/writes.js';
 import * as failures from '../failures.js';
 import { checkAttempts } from '../update/retry-limits.js';
 import { ContendedKeys } from './contended-keys.js';
+import { DirectWrites, WatchedFunction } from './direct-writes.js';
 import { PendingTransaction, type TransactionContext, type TransactionPlan } from './pending-transaction.js';
 import { TRANSACTION, type TransactionOptions } from './types.js';
 
@@ -13,6 +15,7 @@ const UNSENT = { title: 'transaction', mutates: true, isNamed: false, unresolved
 
 export class TransactionRunner {
   readonly #context: TransactionContext;
+  readonly #directWrites: DirectWrites;
   readonly #results = new Set<Promise<unknown>>();
   readonly #aborts = new Aborts<PendingTransaction>((call, reason) => call.interrupt(failures.aborted(UNSENT, reason)));
   #isClosed = false;
@@ -20,7 +23,10 @@ export class TransactionRunner {
   constructor(
     private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
     context: Omit<TransactionContext, 'contended'>,
+    stacks: CallStacks,
   ) {
+    this.#directWrites = new DirectWrites(stacks, context.clock, context.dispatch.warn);
+    context.dispatch.directWrites = this.#directWrites;
     this.#context = { ...context, contended: new ContendedKeys(context.clock) };
   }
 
@@ -30,9 +36,12 @@ export class TransactionRunner {
     if (signal?.aborted === true) throw failures.aborted(UNSENT, signal.reason);
     if (this.#isClosed) throw failures.clientIsClosed(UNSENT);
     if (size >= this.settings.maxInFlight + this.settings.maxWaiting) throw failures.queueIsFull(UNSENT, size);
-    const pending = new PendingTransaction(this.#context, plan);
+    const watched = new WatchedFunction(this.#directWrites);
+    const pending = new PendingTransaction(this.#context, { ...plan, run: (tx) => watched.run(() => run(tx)) });
     if (signal !== undefined) this.#aborts.watch(pending, signal);
-    const result = pending.run();
+    const result = pending.run().catch((error: unknown) => {
+      throw watched.qualify(error);
+    });
     this.#results.add(result);
     const { value, receipt } = await result.finally(() => {
       this.#results.delete(result);

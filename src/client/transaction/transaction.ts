@@ -11,7 +11,7 @@ export interface TransactionCollection<Input = unknown, Output = Input> {
   delete(key: string): void;
 }
 
-/** One attempt of `client.transaction`. Its calls fail with INVALID_ARGUMENT after the function has returned. */
+/** One attempt of `client.transaction`. Use it only until the function returns. */
 export class Transaction {
   readonly #buffer: TransactionBuffer;
 
@@ -22,7 +22,7 @@ export class Transaction {
 
   /** Returns this transaction's last write of the key, or else the value that it first read, at QUORUM. */
   get<T = unknown>(key: string): Promise<TransactionRead<T>> {
-    return this.#buffer.get(key) as Promise<TransactionRead<T>>;
+    return this.#buffer.get(key, (read) => read as TransactionRead<T>);
   }
 
   /** Buffers a copy of the value until the commit. It does not expire unless `ttlMs` is set. */
@@ -46,11 +46,11 @@ export class Transaction {
     const { storedKey, check } = Collection.internalsOf(collection);
     const buffer = this.#buffer;
     return {
-      async get(key) {
-        const read = await buffer.get(storedKey(key));
-        if (!read.found) return { ...read, key };
-        return { ...read, key, value: await check.read(read.key, read.value, read.version) };
-      },
+      get: (key) =>
+        buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {
+          if (!read.found) return { ...read, key };
+          return { ...read, key, value: await check.read(read.key, read.value, read.version) };
+        }),
       put: (key, value, options = {}) =>
         buffer.put(storedKey(key), () => check.written(storedKey(key), value), options),
       delete: (key) => buffer.delete(storedKey(key)),

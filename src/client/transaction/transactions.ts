@@ -53,6 +53,7 @@ export class Transactions {
     action: Exclude<TransactionAction, 'snapshot' | 'resolve'> = 'commit',
   ): Promise<CommitResult> {
     const request = this.#requestOf(action, items, options.opId);
+    if (items.some(({ write }) => write !== null)) this.deps.dispatch.directWrites?.onWrite();
     const onEnd = this.deps.dispatch.cache?.watchCommit(
       items.filter(({ write }) => write !== null).map(({ key }) => key),
     );

@@ -34,6 +34,7 @@ export class Updater {
     if (signal?.aborted === true) throw aborted(key, signal.reason);
     if (this.#isClosed) throw clientClosed(key);
     if (this.#pending >= this.settings.maxInFlight + this.settings.maxWaiting) throw queueFull(key, this.#pending);
+    this.context.dispatch.directWrites?.onWrite();
     const queue = this.#queues.get(key) ?? new UpdateQueue(this.context, key);
     const update = new PendingUpdate(this.context, plan, (settled) => {
       this.#pending -= 1;

@@ -1,43 +1,13 @@
 import test from 'ava';
-import type { MutateRequest, Reply, Request } from '../../../src/core/request.js';
+import type { MutateRequest } from '../../../src/core/request.js';
 import { outcomeUnknown } from '../../../src/core/refusals.js';
 import { Ring } from '../../../src/core/ring.js';
-import { checkFailed, snapshotPage } from '../../../src/core/transaction/transaction-replies.js';
-import { transactionOf } from '../../../src/core/register/transaction.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
-import type { ClientOptions, Transaction } from '../../../src/index.js';
+import { snapshotPage } from '../../../src/core/transaction/transaction-replies.js';
+import type { Transaction } from '../../../src/index.js';
 import { RECEIPT } from '../../core/receipts.js';
-import {
-  answersAfter,
-  createFixture,
-  fails,
-  goodReply,
-  opening,
-  operationTimes,
-  settled,
-  type Connected,
-} from '../client-fixture.js';
+import { answersAfter, fails, goodReply, operationTimes, settled } from '../client-fixture.js';
 import { errorReply, mutated, valueReply } from '../fake-cluster.js';
-
-async function connected(options: ClientOptions = {}): Promise<Connected> {
-  const here = createFixture();
-  for (const node of here.cluster.nodes) here.cluster.wireVersions.set(node, WIRE_VERSION_MAX);
-  here.cluster.script = goodReply;
-  return { ...here, client: await settled(here, opening(here, undefined, options)) };
-}
-
-const CONFLICT = checkFailed(transactionOf('try', [{ key: 'a', expect: 'absent', write: null }]), 0, {
-  ...valueReply(null),
-  existed: true,
-});
-const never = (): Promise<never> => new Promise(() => undefined);
-const requestsOf = ({ cluster }: Connected): Request[] => cluster.received.map(({ request }) => request);
-
-/** Answers the next `count` commits with `reply`. */
-function failCommits({ cluster }: Connected, reply: Reply, count = Infinity): void {
-  let left = count;
-  cluster.script = (node, request) => (request.kind === 'mutate' && left-- > 0 ? reply : goodReply(node, request));
-}
+import { CONFLICT, connected, failCommits, never, requestsOf } from './transaction-fixture.js';
 
 async function rewrite(tx: Transaction): Promise<string> {
   tx.put('a', (await tx.get('a')).found);

@@ -1,0 +1,8 @@
+/** Tells whether code runs on behalf of a marked function, at no cost to the rest of the process. */
+export interface CallStacks {
+  runMarked<T>(task: () => T | Promise<T>): Promise<T>;
+  /** Whether a marked task has called the current code, or awaits it. Takes tens of microseconds. */
+  isMarked(): boolean;
+}
+
+export const NO_STACKS: CallStacks = { runMarked: async (task) => task(), isMarked: () => false };

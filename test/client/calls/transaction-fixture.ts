@@ -1,0 +1,33 @@
+/** A client on scripted nodes that support transactions. */
+import { systemStacks } from '../../../src/adapters/system/system-stacks.js';
+import { transactionOf } from '../../../src/core/register/transaction.js';
+import type { Reply, Request } from '../../../src/core/request.js';
+import { checkFailed } from '../../../src/core/transaction/transaction-replies.js';
+import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
+import type { ClientOptions } from '../../../src/index.js';
+import { createFixture, goodReply, opening, settled, type Connected } from '../client-fixture.js';
+import { valueReply } from '../fake-cluster.js';
+
+export async function connected(
+  options: ClientOptions = {},
+  stacks = systemStacks,
+): Promise<Connected & { warnings: string[] }> {
+  const warnings: string[] = [];
+  const here = { ...createFixture(), deps: { stacks, warn: (code: string) => void warnings.push(code) } };
+  for (const node of here.cluster.nodes) here.cluster.wireVersions.set(node, WIRE_VERSION_MAX);
+  here.cluster.script = goodReply;
+  return { ...here, warnings, client: await settled(here, opening(here, undefined, options)) };
+}
+
+export const CONFLICT = checkFailed(transactionOf('try', [{ key: 'a', expect: 'absent', write: null }]), 0, {
+  ...valueReply(null),
+  existed: true,
+});
+export const never = (): Promise<never> => new Promise(() => undefined);
+export const requestsOf = ({ cluster }: Connected): Request[] => cluster.received.map(({ request }) => request);
+
+/** Answers the next `count` commits with `reply`. */
+export function failCommits({ cluster }: Connected, reply: Reply, count = Infinity): void {
+  let left = count;
+  cluster.script = (node, request) => (request.kind === 'mutate' && left-- > 0 ? reply : goodReply(node, request));
+}
