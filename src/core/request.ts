@@ -45,6 +45,11 @@ export interface GetRequest extends RequestBase {
    * Include the key's replication metadata in the reply, as well as its value. Only for a node's requests to itself.
    */
   readonly fullState?: true | undefined;
+  /**
+   * Set by the coordinator of a transaction (docs/protocol.md rule T14). The read follows rule 9 under every policy.
+   * With `no-wait`, it is answered as blocked if it would have to wait for another transaction.
+   */
+  readonly validation?: 'wait' | 'no-wait' | undefined;
 }
 
 export interface MutateRequest extends RequestBase {
@@ -56,6 +61,8 @@ export interface MutateRequest extends RequestBase {
   readonly name: string | null;
   /** The ballot that the caller's session last saw. The write is ordered after it if possible. */
   readonly above?: Ballot | undefined;
+  /** Set on a transaction whose checked versions all come from linearizable reads (docs/protocol.md rule T5). */
+  readonly hasFirstReads?: true | undefined;
 }
 
 /** Lists one node's keys in order. A client that cannot use {@link ScanRequest} merges the listings of all nodes. */
@@ -106,6 +113,12 @@ export function isTransaction(request: Request): boolean {
   return request.kind === 'mutate' && request.operation.mutation.kind === 'transaction';
 }
 
+/** Returns the request as a node below wire version 13 must receive it. */
+export function withoutValidation(request: Request): Request {
+  if (request.kind === 'get' && request.validation !== undefined) return { ...request, validation: undefined };
+  return request.kind === 'mutate' && request.hasFirstReads ? { ...request, hasFirstReads: undefined } : request;
+}
+
 /** Adds the result of an increment, if there is one, to a reply or an outcome. */
 export function withCounter<T extends object>(target: T, counter: CounterResult | undefined): T {
   return counter === undefined ? target : { ...target, counter };
@@ -135,6 +148,8 @@ export interface ValueReply {
   readonly expiresAt?: Micros | undefined;
   /** The full state, if the request set `fullState` and the key has a value. */
   readonly state?: State | undefined;
+  /** For a validation of a key without a state: the answering replica's ballot floor and membership epoch (rule T15). */
+  readonly floor?: { readonly ballot: Ballot; readonly epoch: number } | undefined;
   readonly receipt: ReceiptShape;
   readonly serverMicros: number;
 }

@@ -25,41 +25,31 @@ import { readPage, writePage } from './page-columns.js';
 import { readVersions, writeVersions } from './version-column.js';
 import { readCounters, writeCounters } from './counter-column.js';
 import type { CounterResult } from '../../../core/register/counter.js';
-
-const VALUE = 0;
-const MUTATED = 1;
-const KEYS = 2;
-const ERROR = 3;
-const KIND_BITS = 3;
-const PRESENT = 1 << 2;
-const MSGPACK = 1 << 3;
-const EXISTED_KNOWN = 1 << 4;
-const EXISTED = 1 << 5;
-const HAS_VERSION = 1 << 6;
-const HAS_RECEIPT = 1 << 7;
-/** The following bit flags apply to replies to reads. Other kinds of reply give the same bits other meanings. */
-const UNCHANGED = 1 << 4;
-const BEHIND = 1 << 5;
-/** Flag: the reply's version is sent explicitly, because it cannot be derived from the reply's Paxos ballot. */
-const VERSION_APART = 1 << 6;
-/**
- * Flag: the value has an expiry time, which is sent in the frame's expiry column. That column is omitted if no value
- * expires.
- */
-const EXPIRES = 1 << 7;
-/** Flag of a KEYS reply: it is a page of a scan. The pages follow all other columns. */
-const PAGE = 1 << 4;
-/** Flag of a MUTATED reply: another client has reserved the key. */
-const CONTENDED = 1 << 3;
-/** Flag of a MUTATED or ERROR reply: it carries the result of an increment. */
-const COUNTER = 1 << 2;
-const EXISTED_BITS = EXISTED_KNOWN | EXISTED;
-const USED_BITS: readonly number[] = [
-  PRESENT | MSGPACK | UNCHANGED | BEHIND | VERSION_APART | EXPIRES,
-  EXISTED_BITS | CONTENDED | VERSION_APART | COUNTER,
+import {
+  BEHIND,
+  CONTENDED,
+  COUNTER,
+  ERROR,
+  EXISTED,
+  EXISTED_BITS,
+  EXISTED_KNOWN,
+  EXPIRES,
+  FLAGS_MAX,
+  FLOOR,
+  HAS_RECEIPT,
+  HAS_VERSION,
+  KEYS,
+  KIND_BITS,
+  MSGPACK,
+  MUTATED,
   PAGE,
-  HAS_VERSION | HAS_RECEIPT | EXISTED_BITS | COUNTER,
-].map((bits) => bits | KIND_BITS);
+  PRESENT,
+  UNCHANGED,
+  VALUE,
+  VERSION_APART,
+  countBits,
+  type Counts,
+} from './reply-flags.js';
 
 /** Collects the optional fields of a batch of replies, in one array per field. */
 class SparseColumns {
@@ -77,6 +67,8 @@ class SparseColumns {
   readonly errors: ErrorDetails[] = [];
   readonly lists: ListReply[] = [];
   readonly pages: PageReply[] = [];
+  readonly floors: Ballot[] = [];
+  readonly epochs: number[] = [];
 }
 
 export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): void {
@@ -94,10 +86,13 @@ export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): vo
   writeErrors(writer, sparse.errors);
   writeLists(writer, sparse.lists);
   for (const page of sparse.pages) writePage(writer, page, writeReplies);
+  if (sparse.floors.length === 0) return;
+  writeBallots(writer, sparse.floors);
+  writeIntegers(writer, sparse.epochs);
 }
 
 export function readReplies(reader: FrameReader, count: number): Reply[] {
-  return repliesOf(reader, readUints(reader, count, 0xff));
+  return repliesOf(reader, readUints(reader, count, FLAGS_MAX));
 }
 
 /** Reads the items of a page. Only values are allowed, so pages cannot nest. */
@@ -148,11 +143,15 @@ function gather(reply: Reply, sparse: SparseColumns): number {
 }
 
 function gatherValue(reply: ValueReply, sparse: SparseColumns): number {
-  const { value, encoding, unchanged, behind, expiresAt } = reply;
+  const { value, encoding, unchanged, behind, expiresAt, floor } = reply;
   gatherReceipt(reply, sparse);
   if (expiresAt !== undefined) sparse.expiries.push(expiresAt);
   const flags = (behind === true ? BEHIND : 0) | (expiresAt === undefined ? 0 : EXPIRES);
-  const bits = VALUE | versionBits(reply, sparse) | flags;
+  if (floor !== undefined) {
+    sparse.floors.push(floor.ballot);
+    sparse.epochs.push(floor.epoch);
+  }
+  const bits = VALUE | versionBits(reply, sparse) | flags | (floor === undefined ? 0 : FLOOR);
   if (unchanged !== undefined) return bits | UNCHANGED | (unchanged === 'found' ? PRESENT : 0);
   if (value === null) return bits;
   sparse.values.push(value);
@@ -207,52 +206,6 @@ interface Answered {
   readonly serverMicros: number;
 }
 
-interface Counts {
-  answered: number;
-  versions: number;
-  values: number;
-  expiries: number;
-  counters: number;
-  errors: number;
-  lists: number;
-  pages: number;
-}
-
-function countBits(bits: readonly number[]): Counts {
-  const counts: Counts = {
-    answered: 0,
-    versions: 0,
-    values: 0,
-    expiries: 0,
-    counters: 0,
-    errors: 0,
-    lists: 0,
-    pages: 0,
-  };
-  for (const word of bits) {
-    const kind = word & KIND_BITS;
-    if ((word & ~USED_BITS[kind]!) !== 0)
-      throw new CodecError(`the reply's flag bits 0x${word.toString(16)} contradict each other`);
-    if (kind === VALUE) countValue(word, counts);
-    else if ((word & COUNTER) !== 0) counts.counters += 1;
-    const hasResult = kind === VALUE || kind === MUTATED;
-    if (hasResult || (word & HAS_RECEIPT) !== 0) counts.answered += 1;
-    if ((word & (hasResult ? VERSION_APART : HAS_VERSION)) !== 0) counts.versions += 1;
-    if (kind === VALUE && (word & PRESENT) !== 0 && (word & UNCHANGED) === 0) counts.values += 1;
-    if (kind === KEYS) counts[(word & PAGE) === 0 ? 'lists' : 'pages'] += 1;
-    if (kind === ERROR) counts.errors += 1;
-  }
-  return counts;
-}
-
-function countValue(word: number, counts: Counts): void {
-  if ((word & UNCHANGED) !== 0 && (word & MSGPACK) !== 0)
-    throw new CodecError('the reply specifies the encoding of a value that is not sent');
-  if ((word & EXPIRES) === 0) return;
-  if ((word & PRESENT) === 0) throw new CodecError('the reply has an expiry time but no value');
-  counts.expiries += 1;
-}
-
 /** Rebuilds replies in order, reading from the columns that each reply's flags select. */
 class ReplyColumns {
   readonly #reader: FrameReader;
@@ -267,6 +220,9 @@ class ReplyColumns {
   readonly #lists: readonly ListReply[];
   readonly #pages: readonly PageReply[];
   readonly #counters: readonly CounterResult[];
+  readonly #floors: readonly Ballot[];
+  readonly #epochs: readonly number[];
+  #floor = 0;
   #counter = 0;
   #version = 0;
   #answer = 0;
@@ -289,12 +245,14 @@ class ReplyColumns {
     this.#errors = readErrors(reader, counts.errors);
     this.#lists = readLists(reader, counts.lists);
     this.#pages = counts.pages === 0 ? [] : Array.from({ length: counts.pages }, () => readPage(reader, readItems));
+    this.#floors = counts.floors === 0 ? [] : readBallots(reader, counts.floors, true);
+    this.#epochs = counts.floors === 0 ? [] : readIntegers(reader, counts.floors);
   }
 
   next(bits: number): Reply {
     switch (bits & KIND_BITS) {
       case VALUE:
-        return this.#valueReply(bits);
+        return (bits & FLOOR) === 0 ? this.#valueReply(bits) : this.#withFloor(this.#valueReply(bits));
       case MUTATED:
         return this.#withCounter(
           bits,
@@ -311,7 +269,12 @@ class ReplyColumns {
     return (bits & COUNTER) === 0 ? reply : { ...reply, counter: this.#counters[this.#counter++]! };
   }
 
-  #valueReply(bits: number): Reply {
+  #withFloor(reply: ValueReply): ValueReply {
+    const at = this.#floor++;
+    return { ...reply, floor: { ballot: this.#floors[at]!, epoch: this.#epochs[at]! } };
+  }
+
+  #valueReply(bits: number): ValueReply {
     const at = this.#answer++;
     return {
       kind: 'value',

@@ -34,6 +34,7 @@ import {
   EXPECT_ABSENT,
   EXPECT_VERSION,
   EXPIRES,
+  FIRST_READS,
   FORM_SHIFT,
   GET,
   INCREMENT,
@@ -43,6 +44,7 @@ import {
   LIST,
   MSGPACK,
   NAMED,
+  NO_WAIT,
   OBSERVE,
   PUT,
   RELEASE,
@@ -53,6 +55,7 @@ import {
   STALE,
   TENTATIVE,
   TRANSACTIONAL,
+  VALIDATION,
   countFields,
   levelBits,
   levelOf,
@@ -147,8 +150,9 @@ function gatherReservation({ reservation }: Request, sparse: SparseColumns): num
   return reservation.action === 'acquire' ? ACQUIRE : RELEASE;
 }
 
-function gatherGet({ level, allowStale, known, after }: GetRequest, sparse: SparseColumns): number {
-  const bits = GET | levelBits(level) | (allowStale ? STALE : 0);
+function gatherGet({ level, allowStale, known, after, validation }: GetRequest, sparse: SparseColumns): number {
+  let bits = GET | levelBits(level) | (allowStale ? STALE : 0);
+  if (validation !== undefined) bits |= validation === 'wait' ? VALIDATION : VALIDATION | NO_WAIT;
   if (known !== undefined) sparse.versions.push(known);
   if (after === undefined) return bits | (known === undefined ? 0 : KNOWN);
   sparse.versions.push(after.version);
@@ -156,7 +160,10 @@ function gatherGet({ level, allowStale, known, after }: GetRequest, sparse: Spar
   return bits | (known === undefined ? 0 : KNOWN) | AFTER;
 }
 
-function gatherMutation({ level, operation, name, above }: MutateRequest, sparse: SparseColumns): number {
+function gatherMutation(
+  { level, operation, name, above, hasFirstReads }: MutateRequest,
+  sparse: SparseColumns,
+): number {
   const { mutation } = operation;
   if (above !== undefined) sparse.seenBallots.push(above);
   sparse.operations.push(operation.id);
@@ -167,6 +174,7 @@ function gatherMutation({ level, operation, name, above }: MutateRequest, sparse
     (FORMS.indexOf(operation.form) << FORM_SHIFT) |
     gatherExpectation(mutation.expect, sparse) |
     (name === null ? 0 : NAMED) |
+    (hasFirstReads === true ? FIRST_READS : 0) |
     (above === undefined ? 0 : AFTER);
   return gatherPayload(mutation, bits, sparse);
 }
@@ -244,7 +252,9 @@ class RequestColumns {
     if (kind === GET) return this.#getRequest(bits, key, timeoutMs);
     const name = (bits & NAMED) === 0 ? null : this.#names[this.#name++]!;
     const above = (bits & AFTER) === 0 ? undefined : this.#seenBallots[this.#seenBallot++]!;
-    return { kind: 'mutate', key, level, operation: this.#operation(kind, bits), name, above, timeoutMs };
+    const operation = this.#operation(kind, bits);
+    const request = { kind: 'mutate', key, level, operation, name, above, timeoutMs } as const;
+    return (bits & FIRST_READS) === 0 ? request : { ...request, hasFirstReads: true as const };
   }
 
   reservation(bits: number): Reservation {
@@ -257,7 +267,11 @@ class RequestColumns {
   #getRequest(bits: number, key: string, timeoutMs: number): GetRequest {
     const known = (bits & KNOWN) === 0 ? undefined : this.#versions[this.#version++]!;
     const after = (bits & AFTER) === 0 ? undefined : this.#nextSeen();
-    return { kind: 'get', key, level: levelOf(bits), allowStale: (bits & STALE) !== 0, known, after, timeoutMs };
+    const allowStale = (bits & STALE) !== 0;
+    const request = { kind: 'get', key, level: levelOf(bits), allowStale, known, after, timeoutMs } as const;
+    return (bits & VALIDATION) === 0
+      ? request
+      : { ...request, validation: (bits & NO_WAIT) === 0 ? 'wait' : 'no-wait' };
   }
 
   #nextSeen(): SeenState {

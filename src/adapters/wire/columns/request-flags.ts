@@ -30,6 +30,11 @@ export const INCREMENT = 1 << 15;
 export const TRANSACTIONAL = 1 << 16;
 /** Flag of a PUT request: a failed condition is not recorded. */
 export const TENTATIVE = 1 << 17;
+/** Flags of a GET request: it validates a transaction's check, and does not wait for other transactions. */
+export const VALIDATION = 1 << 16;
+export const NO_WAIT = 1 << 17;
+/** Flag of a TRANSACTIONAL request: the caller has made the first reads of its checks. */
+export const FIRST_READS = 1 << 4;
 export const KNOWN_BITS = (1 << 18) - 1;
 /** Flags: the request has a reservation. Its client ID is in the column of names, after any idempotency key. */
 export const ACQUIRE = 1 << 20;
@@ -95,10 +100,11 @@ function usedBits(word: number): number {
   const mutation = KIND_BITS | level | (3 << FORM_SHIFT) | EXPECT_ABSENT | EXPECT_VERSION | NAMED | AFTER | RELEASE;
   switch (word & KIND_BITS) {
     case GET:
+      if ((word & VALIDATION) !== 0) return KIND_BITS | level | KNOWN | VALIDATION | NO_WAIT;
       return KIND_BITS | level | STALE | KNOWN | AFTER | RESERVATION_BITS;
     case PUT:
       if ((word & INCREMENT) !== 0) return (mutation & ~(EXPECT_ABSENT | EXPECT_VERSION)) | INCREMENT | EXPIRES;
-      if ((word & TRANSACTIONAL) !== 0) return (mutation & ~(AFTER | RELEASE)) | TRANSACTIONAL;
+      if ((word & TRANSACTIONAL) !== 0) return (mutation & ~(AFTER | RELEASE)) | TRANSACTIONAL | FIRST_READS;
       return mutation | MSGPACK | EXPIRES | TENTATIVE;
     case DELETE:
       return mutation;
