@@ -194,6 +194,11 @@ export const NO_PAGE: PageReply = { kind: 'page', keys: [], items: [], through: 
 export interface ErrorReply {
   readonly kind: 'error';
   readonly error: ErrorDetails;
+  /**
+   * The key's `windowFloor`, if the operation was never applied unless its idempotency record has the outcome (rule
+   * 20g). Only for a node's requests to itself.
+   */
+  readonly renewAbove?: Micros | undefined;
   /** For CONDITION_FAILED, the current version. For LEVEL_NOT_MET, the version that was written. */
   readonly version?: Version | undefined;
   /** CONDITION_FAILED: whether the key has a value. */

@@ -45,6 +45,8 @@ const FEATURE_VERSIONS = {
   recordHeaders: 13,
   /** A heartbeat says whether its sender is stopping or full, and the reply says how the responder sees the sender. */
   heartbeatFlags: 13,
+  /** A state can retain the outcomes of writes with an idempotency key. */
+  retainedOutcomes: 13,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

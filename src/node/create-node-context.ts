@@ -20,13 +20,15 @@ import { CallsInProgress, type CoordinatorContext } from './requests/coordinator
 import { UncommittedWrites } from './requests/uncommitted-writes.js';
 import { SpacePolicy } from './replica/space-policy.js';
 import { IntentWaits } from './transaction/intent-waits.js';
+import type { Kv } from '../ports/kv.js';
+import { OutcomeRetention } from './requests/outcome-retention.js';
 
 export function createNodeContext(
   options: NodeOptions,
   heard: PeerWalPositions,
   ring: Ring,
   admission: Admission,
-  recover: IntentWaits['recover'],
+  { execute, recover }: { readonly execute: Kv['execute']; readonly recover: IntentWaits['recover'] },
 ): CoordinatorContext {
   const { self, clock, random, memory } = options;
   const { policyState, floor, membershipConfig } = memory;
@@ -52,6 +54,7 @@ export function createNodeContext(
     attemptTimeoutMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
     counters: { ownerRounds: 0, slowRounds: 0 },
     uncommitted: new UncommittedWrites(),
+    retention: new OutcomeRetention(() => context, execute, self.incarnation, options.wireVersion),
     intents: new IntentWaits(() => context, recover),
     ownerWrites: new RequestBatcher((_, bulk) => new OwnerWriteBatch(context, bulk)),
     firstWrites: new FirstWrites(() => context, admission, options.firstWriteLoadMin),

@@ -80,9 +80,10 @@ export class Node implements Kv, NodeClock, RequestOwner {
     const { self, cluster, store, memory } = options;
     this.#ring = new Ring({ ...(memory.membershipConfig.layout ?? cluster), lost: lostIn(memory.membershipConfig) });
     const heard = new PeerWalPositions(self.node, memory.heard, options.onFatal);
-    this.#context = createNodeContext(options, heard, this.#ring, this.#admission, (key, { attempt }, done) =>
-      this.#router.transactions.releases.recover(attempt, [key], done),
-    );
+    this.#context = createNodeContext(options, heard, this.#ring, this.#admission, {
+      execute: this.#executeInternal,
+      recover: (key, { attempt }, done) => this.#router.transactions.releases.recover(attempt, [key], done),
+    });
     this.live = new LiveStatsCollector({
       cluster: cluster.name ?? '',
       context: this.#context,

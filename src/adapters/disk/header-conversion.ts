@@ -1,6 +1,7 @@
 /**
  * Converts a store between format 4, whose pointers have no header, and format 5. A store of format 5 writes only
  * pointers with headers, and has a marker for as long as older ones may remain, so a conversion survives a crash.
+ * Only format 5 can hold retained outcomes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDamaged } from '../../core/register/damaged-record.js';
@@ -28,6 +29,8 @@ import {
   pointerWithoutHeader,
   type ValuePointer,
 } from './value-pointer.js';
+import { withoutRetained } from '../../core/register/state.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
 
 const PERIOD_MS = 2_000;
 const RETRY_MS = 60_000;
@@ -96,25 +99,37 @@ export class HeaderConversion {
         const { key, pointer } = found;
         const record = intactRecord(found);
         if (record === undefined) throw unconvertibleRecord(key);
-        return pointerWithoutHeader(hasNewerHeader(pointer) ? values.add(key, recordCodec.encode(record)) : pointer);
+        const older = withoutRetained(record);
+        const isCurrent = older === record && !hasNewerHeader(pointer);
+        return pointerWithoutHeader(isCurrent ? pointer : values.add(key, recordCodec.encode(older)));
       },
     );
+    for await (const records of this.#inlineRecords()) await write(() => removalsOfRetained(records));
     await write(() => [formatEntry('valueFiles'), { key: OLD_POINTERS_KEY, value: null }]);
     values.hasHeaders = false;
+  }
+
+  /** Yields the records that LevelDB holds itself, by key, one write's worth at a time. */
+  async *#inlineRecords(): AsyncGenerator<Map<string, ReplicaRecord>> {
+    const { database } = this.deps;
+    for (let after = RECORD_PREFIX; ;) {
+      const { entries } = await readEntries(database, { gt: after, lt: RECORDS_END }, STEP_ENTRIES, STEP_BYTES);
+      if (entries.length === 0) break;
+      const records = new Map<string, ReplicaRecord>();
+      for (const [prefixed, stored] of entries) {
+        const key = prefixed.slice(RECORD_PREFIX.length);
+        if (pointerIn(key, stored) === undefined) records.set(key, viewRecord(stored));
+      }
+      yield records;
+      after = entries.at(-1)![0];
+    }
   }
 
   /** Reads every record first, so that a refused conversion leaves all headers in place for the repair. */
   async #refuseDamaged(): Promise<void> {
     const { database } = this.deps;
-    for (let after = RECORD_PREFIX; ;) {
-      const { entries } = await readEntries(database, { gt: after, lt: RECORDS_END }, STEP_ENTRIES, STEP_BYTES);
-      if (entries.length === 0) break;
-      for (const [prefixed, stored] of entries) {
-        const key = prefixed.slice(RECORD_PREFIX.length);
-        if (pointerIn(key, stored) === undefined && isDamaged(viewRecord(stored))) throw unconvertibleRecord(key);
-      }
-      after = entries.at(-1)![0];
-    }
+    for await (const records of this.#inlineRecords())
+      for (const [key, record] of records) if (isDamaged(record)) throw unconvertibleRecord(key);
     for await (const keys of keysWithPointers(database, () => true))
       for (const found of await pointedEntries(this.deps, keys, () => true))
         if (intactRecord(found) === undefined) throw unconvertibleRecord(found.key);
@@ -126,7 +141,7 @@ export class HeaderConversion {
       pauseMs = periodMs;
       try {
         if (!this.mayHaveOldPointers) return;
-        if (!values.hasHeaders && !(values.files.size > 0 && isAllowed())) continue;
+        if (!values.hasHeaders && !isAllowed()) continue;
         await this.enable();
         const damaged = await this.#addHeaders();
         if (damaged === undefined) await this.deps.write(() => [{ key: OLD_POINTERS_KEY, value: null }]);
@@ -161,5 +176,12 @@ export class HeaderConversion {
   /** Resolves with false as soon as the conversion is stopped. */
   #pause(ms: number): Promise<boolean> {
     return sleep(ms, true, { signal: this.#stop.signal, ref: false }).catch(() => false);
+  }
+}
+
+function* removalsOfRetained(records: ReadonlyMap<string, ReplicaRecord>): Generator<LevelChange> {
+  for (const [key, record] of records) {
+    const older = withoutRetained(record);
+    if (older !== record) yield { key: RECORD_PREFIX + key, value: recordCodec.encode(older) };
   }
 }

@@ -48,6 +48,7 @@ import { pointerIn, recordAt, type ValuePointer } from './value-pointer.js';
 import { ValueFiles } from './value-files.js';
 import { ValueReader } from './value-reader.js';
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
+import { withoutRetained } from '../../core/register/state.js';
 
 export interface LevelStoreOptions extends LevelTuning {
   /** The folder reserved for LevelDB's files. It is created if missing. */
@@ -59,7 +60,7 @@ export interface LevelStoreOptions extends LevelTuning {
    * their records back into LevelDB while the store opens.
    */
   readonly valueFiles?: (() => boolean) | 'remove' | undefined;
-  /** Like `valueFiles`, for the record headers in pointers. Removing the value files removes the headers too. */
+  /** Like `valueFiles`, for format 5: record headers and retained outcomes. Removing the value files removes these too. */
   readonly recordHeaders?: (() => boolean) | 'remove' | undefined;
   /** Is asked before the value files are removed, and can veto it. */
   readonly mayConvert?: (store: Store) => Promise<boolean>;
@@ -180,7 +181,9 @@ class LevelStore implements ProvisionalStore {
     this.#answer(this.#readAll(keys), done, []);
   }
 
-  write(batch: StoreBatch, done: (error: Error | null) => void): void {
+  write(given: StoreBatch, done: (error: Error | null) => void): void {
+    // After a conversion, the write-ahead log can still hold retained outcomes.
+    const batch = this.#options.recordHeaders === 'remove' ? withoutRetainedOutcomes(given) : given;
     const values = this.#values.files.size > 0 || this.#mayStartValueFiles() ? this.#values : undefined;
     // If this write fails, the batch is stored without headers or fails too.
     if (this.#shouldStartHeaders(batch, values)) this.#headers.enable().catch(() => undefined);
@@ -236,7 +239,10 @@ class LevelStore implements ProvisionalStore {
   #shouldStartHeaders({ records }: StoreBatch, values: ValueFiles | undefined): boolean {
     if (this.#values.hasHeaders) return false;
     const isAllowed = values !== undefined && this.#mayStartHeaders();
-    return records.some(({ record }) => isDamaged(record ?? undefined) || (isAllowed && hasLargeValue(record)));
+    return records.some(
+      ({ record }) =>
+        isDamaged(record ?? undefined) || record?.state?.retained != null || (isAllowed && hasLargeValue(record)),
+    );
   }
 
   #queued(make: MakeChanges): Promise<void> {
@@ -353,6 +359,13 @@ class LevelStore implements ProvisionalStore {
     if (error instanceof CodecError) return error;
     return this.#closing === undefined ? readFailure(this.#folder, error) : closedFailure();
   }
+}
+
+function withoutRetainedOutcomes(batch: StoreBatch): StoreBatch {
+  return {
+    ...batch,
+    records: batch.records.map((one) => ({ ...one, record: one.record && withoutRetained(one.record) })),
+  };
 }
 
 function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {

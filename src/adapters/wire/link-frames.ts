@@ -34,6 +34,7 @@ import { CLUSTER_NAME_BYTES_MAX, HELLO_NODES_MAX, readWireVersion } from './pipe
 import { peerMessages, readMessages, repairRequests, writeMessages } from './message-codec.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 import { readZonedMembership, writeZonedMembership } from './membership-codec.js';
+import { requestFrameAt } from './older-states.js';
 
 const HELLO = 1;
 const HEARTBEAT = 2;
@@ -117,7 +118,7 @@ export function encodeRequestFrame(
   writer.bool(frame.bulk);
   writeEpochs(writer, frame.epochs);
   writer.number(frame.messages.length);
-  writeColumns(frame, kind);
+  writeColumns(requestFrameAt(wireVersion, frame), kind);
   return writer.finish();
 }
 

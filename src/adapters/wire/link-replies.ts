@@ -14,6 +14,7 @@ import { areSamePromise } from './columns/consensus-columns.js';
 import { readNumbers, writeNumbers } from './columns/number-column.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { peerReplies, readMessages, repairReplies, writeMessages } from './message-codec.js';
+import { replyFrameAt } from './older-states.js';
 
 const HELLO = 1;
 const HEARTBEAT = 2;
@@ -47,7 +48,8 @@ type LinkReply = PositionedFrame<ReplyFrame> | { readonly kind: 'hello'; readonl
 const writer = new FrameWriter();
 
 /** Encodes a reply to another node. `position` is how far this node's write-ahead log is synced to disk. */
-export function encodeReplyFrame(frame: ReplyFrame, position: number, wireVersion = WIRE_VERSION_MIN): Buffer {
+export function encodeReplyFrame(reply: ReplyFrame, position: number, wireVersion = WIRE_VERSION_MIN): Buffer {
+  const frame = replyFrameAt(wireVersion, reply);
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
     writer.number(HEARTBEAT);

@@ -1,10 +1,15 @@
 /**
  * Encodes a batch of writes for replication and the write-ahead log: the shared timestamp and settings, the operations,
  * and for each one the ballot of the state that it applies to.
+ *
+ * Changes to retained outcomes use two request fields that older releases ignore here, so that they can apply and replay
+ * every batch. `timeoutMs` is 1 if the owner retains outcomes, and `name` is, unless all its parts are empty:
+ *
+ *   dropped indexes, separated by commas | ";" | [recorder, idempotency key]
  */
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { WINDOW_ENTRIES_MAX } from '../../core/register/op-window.js';
-import type { OwnerWriteMessage } from '../../core/register/owner-path.js';
+import { NOTHING_DROPPED, type OwnerWriteMessage } from '../../core/register/owner-path.js';
 import { requestProblem, type MutateRequest } from '../../core/request.js';
 import type { OwnerWriteCodec, OwnerWrites } from '../../ports/codecs.js';
 import { readBallots, writeBallots } from './columns/ballot-column.js';
@@ -12,6 +17,10 @@ import { readRequests, writeRequests } from './columns/request-columns.js';
 import { CodecError } from './codec-error.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
+import type { Ballot } from '../../core/register/ballot.js';
+
+const RETAINS = 1;
+const RETENTION_CHANGE = /^(\d+(?:,\d+)*)?;(?:([\da-f]{16})(.{1,255}))?$/s;
 
 const writer = new FrameWriter();
 
@@ -22,7 +31,7 @@ export const replicationCodec: OwnerWriteCodec = {
     writer.number(context.windowSize);
     writer.number(context.lifetime);
     writer.number(messages.length);
-    writeRequests(writer, messages.map(requestOf));
+    writeRequests(writer, messages.map(ownerRequestOf));
     writeBallots(writer, messages.map(parentOf));
     const { buffer, byteOffset, byteLength } = writer.finish();
     return new Uint8Array(buffer, byteOffset, byteLength);
@@ -41,10 +50,29 @@ function readOwnerWrites(reader: FrameReader): OwnerWrites {
   const count = reader.uint(FRAME_OPERATIONS_MAX);
   const requests = readMutations(reader, count);
   const parents = readBallots(reader, count, false);
-  const messages = requests.map(({ key, operation }, i): OwnerWriteMessage => {
-    return { kind: 'ownerWrite', key, parent: parents[i]!, operation };
-  });
-  return { context, messages };
+  return { context, messages: requests.map((request, i) => ownerWriteOf(request, parents[i]!)) };
+}
+
+function ownerRequestOf(message: OwnerWriteMessage): MutateRequest {
+  const { key, operation, dropped } = message;
+  if (dropped === undefined) return requestOf(message);
+  const { retention } = operation;
+  const added = retention === undefined ? '' : retention.recorder + retention.idempotencyKey;
+  const name = added === '' && dropped.length === 0 ? null : `${dropped.join()};${added}`;
+  return { kind: 'mutate', key, level: null, operation, name, timeoutMs: RETAINS };
+}
+
+function ownerWriteOf({ key, operation, name, timeoutMs }: MutateRequest, parent: Ballot): OwnerWriteMessage {
+  if (timeoutMs !== RETAINS) return { kind: 'ownerWrite', key, parent, operation };
+  if (name === null) return { kind: 'ownerWrite', key, parent, operation, dropped: NOTHING_DROPPED };
+  const match = RETENTION_CHANGE.exec(name);
+  if (match === null) throw new CodecError('a replicated write has a malformed change to its retained outcomes');
+  const [, indexes, recorder, idempotencyKey] = match;
+  const dropped = indexes?.split(',').map(Number) ?? NOTHING_DROPPED;
+  if (recorder === undefined) return { kind: 'ownerWrite', key, parent, operation, dropped };
+  const { id, form, mutation, fingerprint } = operation;
+  const retention = { idempotencyKey: idempotencyKey!, recorder };
+  return { kind: 'ownerWrite', key, parent, operation: { id, form, mutation, fingerprint, retention }, dropped };
 }
 
 /** Reads write requests. Throws for any other kind of request, or an invalid key or value. */

@@ -2,7 +2,7 @@
  * The encoding of a register's state, used both on the wire and on disk. Numbers are sizes in bytes.
  *
  *   format 1 | flags 1 | version 22 | windowFloor 8 | [expiresAt 8] | [owner: length 1, name, incarnation 8]
- *   | [intent] | window length 4, window | [value length 4, value]
+ *   | [intent] | [retained outcomes: floor 8, length 4, entries] | window length 4, window | [value length 4, value]
  */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { valueProblem } from '../../core/limits.js';
@@ -24,8 +24,11 @@ import { bytesField, type Field } from './field-codecs.js';
 import { readIncarnation } from '../../core/register/interned-incarnations.js';
 import { pendingBytes } from '../../core/register/intent.js';
 import { intentBytes, readIntent, writeIntent } from './transaction-codec.js';
+import { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
 
 const FORMAT = 2;
+/** The format of a state with retained outcomes. Releases before 0.4.0 refuse it. */
+const FORMAT_WITH_RETAINED = 3;
 
 const HAS_VALUE = 1;
 const MSGPACK = 2;
@@ -68,6 +71,7 @@ export function decodeStoredState(bytes: Uint8Array): State {
   const state = fullState(bytes);
   if (!state.isDamaged && OpWindow.fromBytes(state.window.bytes) === undefined)
     throw new CodecError("the key's stored list of recent operations is damaged");
+  if (state.retained?.isWellFormed === false) throw new CodecError("the key's retained outcomes are damaged");
   return state;
 }
 
@@ -106,18 +110,25 @@ export function readState(bytes: Uint8Array): State {
 }
 
 /** Returns the number of bytes that {@link writeState} writes. */
-export function stateBytes({ expiresAt, owner, hasValue, size, intent }: State): number {
+export function stateBytes({ expiresAt, owner, hasValue, size, intent, retained }: State): number {
+  const retainedBytes = retained === null ? 0 : TIME_BYTES + LENGTH_BYTES;
   const lockBytes = intent === null ? 0 : intentBytes(intent) - pendingBytes(intent);
   const ownerBytes = owner === null ? 0 : 1 + packName(owner.node).length + INCARNATION_BYTES;
   return (
-    HEAD_BYTES + (expiresAt === 0 ? 0 : TIME_BYTES) + ownerBytes + lockBytes + LENGTH_BYTES * (hasValue ? 2 : 1) + size
+    HEAD_BYTES +
+    (expiresAt === 0 ? 0 : TIME_BYTES) +
+    ownerBytes +
+    lockBytes +
+    retainedBytes +
+    LENGTH_BYTES * (hasValue ? 2 : 1) +
+    size
   );
 }
 
 export function writeState(state: State, bytes: Uint8Array, start: number): void {
   if (state.packed !== null) return bytes.set(state.packed, start);
-  const { owner, isDamaged } = state;
-  bytes[start] = FORMAT;
+  const { owner, retained, isDamaged } = state;
+  bytes[start] = retained === null ? FORMAT : FORMAT_WITH_RETAINED;
   bytes[start + FLAGS_AT] = flagsOf(state);
   writeVersion(bytes, start + VERSION_AT, state.version);
   writeTime(bytes, start + FLOOR_AT, state.windowFloor);
@@ -128,6 +139,7 @@ export function writeState(state: State, bytes: Uint8Array, start: number): void
   }
   if (owner !== null) at = writeOwner(bytes, at, owner);
   if (state.intent !== null) at = writeIntent(bytes, at, state.intent);
+  if (retained !== null) at = writeRetained(bytes, at, retained);
   at = writeBlock(bytes, at, isDamaged ? NO_BYTES : state.window.bytes);
   if (state.hasValue) writeBlock(bytes, at, isDamaged ? NO_BYTES : state.value!);
 }
@@ -143,7 +155,8 @@ function pack(state: State): Uint8Array {
 
 function unpack(bytes: Uint8Array): State {
   if (bytes.length < HEAD_BYTES) throw new CodecError('the encoded key state is truncated');
-  if (bytes[0] !== FORMAT) throw new CodecError(`the encoded key state has unknown format ${bytes[0]}`);
+  if (bytes[0] !== FORMAT && bytes[0] !== FORMAT_WITH_RETAINED)
+    throw new CodecError(`the encoded key state has unknown format ${bytes[0]}`);
   const flags = bytes[FLAGS_AT]!;
   let at = HEAD_BYTES;
   let expiresAt: Micros = 0;
@@ -159,6 +172,8 @@ function unpack(bytes: Uint8Array): State {
   }
   const intent = (flags & HAS_INTENT) === 0 ? null : readIntent(bytes, at);
   if (intent !== null) at += intentBytes(intent);
+  const retained = bytes[0] === FORMAT ? null : readRetained(bytes, at);
+  if (retained !== null) at += TIME_BYTES + LENGTH_BYTES + retained.bytes.length;
   const windowAt = at + LENGTH_BYTES;
   const windowEnd = endOfBlock(bytes, at);
   const hasValue = (flags & HAS_VALUE) !== 0;
@@ -172,6 +187,7 @@ function unpack(bytes: Uint8Array): State {
     blind: (flags & BLIND) !== 0,
     weak: (flags & WEAK) !== 0,
     windowFloor: readTime(bytes, FLOOR_AT),
+    retained,
     intent,
     isDamaged: (flags & DAMAGED) !== 0,
   } as const;
@@ -220,9 +236,21 @@ function readOwner(bytes: Uint8Array, at: number): ProcessId {
   return { node: unpackName(bytes, at + 1, length), incarnation: readIncarnation(bytes, at + 1 + length) };
 }
 
+function writeRetained(bytes: Uint8Array, at: number, retained: RetainedOutcomes): number {
+  writeTime(bytes, at, retained.floor);
+  return writeBlock(bytes, at + TIME_BYTES, retained.bytes);
+}
+
+/** Copies the entries, because they pass to the key's next state even if `bytes` are only lent. */
+function readRetained(bytes: Uint8Array, at: number): RetainedOutcomes {
+  const start = at + TIME_BYTES + LENGTH_BYTES;
+  const end = endOfBlock(bytes, at + TIME_BYTES);
+  return new RetainedOutcomes(readTime(bytes, at), end === start ? undefined : copyOf(bytes.subarray(start, end)));
+}
+
 function writeBlock(bytes: Uint8Array, at: number, block: Uint8Array): number {
   writeUint32(bytes, at, block.length);
-  bytes.set(block, at + LENGTH_BYTES);
+  if (block.length > 0) bytes.set(block, at + LENGTH_BYTES);
   return at + LENGTH_BYTES + block.length;
 }
 

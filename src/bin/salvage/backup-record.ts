@@ -2,7 +2,7 @@
 import { decodeSlot } from '../../core/transaction/slot-codec.js';
 import { commitOf, EMPTY_SLOT, slotNumber, type Slot } from '../../core/transaction/slot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import type { State } from '../../core/register/state.js';
+import { withoutRetained, type State } from '../../core/register/state.js';
 import { sameVersion } from '../../core/register/version.js';
 import type { Choice } from './replica-vote.js';
 
@@ -42,5 +42,7 @@ export class BackupRecords {
 }
 
 function withState({ accepted }: ReplicaRecord, state: State): ReplicaRecord | undefined {
-  return state.hasValue ? { promised: accepted, accepted, state, maxOpTime: state.opTimeMax } : undefined;
+  return state.hasValue
+    ? withoutRetained({ promised: accepted, accepted, state, maxOpTime: state.opTimeMax })
+    : undefined;
 }

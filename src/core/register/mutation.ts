@@ -16,6 +16,7 @@ import {
   type Release,
 } from './intent.js';
 import { decodeInteger } from './stored-integer.js';
+import type { RetainedOutcomes } from './retained-outcomes.js';
 
 export type Outcome =
   | {
@@ -45,7 +46,12 @@ export type Outcome =
   /** The operation id was already used with a different payload. */
   | { readonly kind: 'op-mismatch' }
   /** The operation is older than the key's deduplication history, so it is unknown whether it was already applied. */
-  | { readonly kind: 'too-old'; readonly floor: Micros };
+  | {
+      readonly kind: 'too-old';
+      readonly floor: Micros;
+      /** True if the operation was never applied, unless its idempotency record has the outcome (rule 20g). */
+      readonly isRenewable?: true;
+    };
 
 /** The outcome of an operation that was applied or whose condition failed. */
 export type Decided = Extract<Outcome, { readonly kind: 'applied' | 'mismatch' }>;
@@ -65,6 +71,8 @@ export interface ApplyContext {
   /** The maximum number of operations remembered per key to deduplicate retries. */
   readonly windowSize: number;
   readonly lifetime: Micros;
+  /** The retained outcomes that the new state starts from. Without them, it retains none (rule 20i). */
+  readonly retained?: RetainedOutcomes | null | undefined;
 }
 
 interface Applied {
@@ -81,7 +89,7 @@ type Draft = { -readonly [Field in Exclude<keyof StateFields, 'isDamaged'>]-?: R
  * again.
  */
 export function applyOperations(base: State, operations: readonly Operation[], context: ApplyContext): Applied {
-  const draft = draftOf(base, context.owner);
+  const draft = draftOf(base, context.owner, context.retained ?? null);
   const outcomes = new Array<Outcome>(operations.length);
   let changed = false;
   for (let index = 0; index < operations.length; index += 1) {
@@ -92,6 +100,7 @@ export function applyOperations(base: State, operations: readonly Operation[], c
     // through consensus.
     const version = op.form === 'latency' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
     outcomes[index] = known ?? applyOne(draft, op, version, context);
+    if (known === undefined && op.retention !== undefined) retain(draft, op, outcomes[index] as Decided, context.now);
   }
   return { state: changed ? new State(draft) : base, outcomes };
 }
@@ -130,7 +139,7 @@ export function lwwState(op: Operation): State {
 /** Returns the intent that the operation would have to wait for, if there is one. */
 export function blockingIntent(state: State, op: Operation, now: Micros): Intent | undefined {
   if (state.intent === null) return undefined;
-  const outcome = outcomeWithoutChange(draftOf(state, null), op, now);
+  const outcome = outcomeWithoutChange(draftOf(state, null, state.retained), op, now);
   return outcome?.kind === 'blocked' ? outcome.intent : undefined;
 }
 
@@ -149,14 +158,43 @@ function outcomeWithoutChange(draft: Draft, op: Operation, now: Micros): Outcome
 
 function recordedOutcome(draft: Draft, op: Operation): Outcome | undefined {
   const entry = draft.window.find(op.id);
-  if (entry !== undefined) {
-    if (entry.fingerprint !== op.fingerprint && !isLookUp(op.mutation)) return { kind: 'op-mismatch' };
-    const { applied, version, existed, weak } = entry;
-    const outcome: Decided = { kind: applied ? 'applied' : 'mismatch', version, existed, weak, replayed: true };
-    const counter = op.mutation.kind === 'put' ? undefined : recordedCounter(draft.window, entry);
-    return counter === undefined ? outcome : { ...outcome, counter };
-  }
-  return op.id.time <= draft.windowFloor ? { kind: 'too-old', floor: draft.windowFloor } : undefined;
+  if (entry !== undefined)
+    return replayOf(op, entry, op.mutation.kind === 'put' ? undefined : recordedCounter(draft.window, entry));
+  return op.id.time <= draft.windowFloor ? outcomeBeforeWindow(draft, op) : undefined;
+}
+
+/** Rule 20g. */
+function outcomeBeforeWindow({ retained, windowFloor: floor }: Draft, op: Operation): Outcome {
+  if (retained === null || op.retention === undefined) return { kind: 'too-old', floor };
+  const kept = retained.find(op.id);
+  if (kept !== undefined) return replayOf(op, kept, kept.counter);
+  return op.id.time > retained.floor ? { kind: 'too-old', floor, isRenewable: true } : { kind: 'too-old', floor };
+}
+
+function replayOf(op: Operation, entry: WindowEntry, counter: CounterResult | undefined): Outcome {
+  if (entry.fingerprint !== op.fingerprint && !isLookUp(op.mutation)) return { kind: 'op-mismatch' };
+  const { applied, version, existed, weak } = entry;
+  const outcome: Decided = { kind: applied ? 'applied' : 'mismatch', version, existed, weak, replayed: true };
+  return counter === undefined ? outcome : { ...outcome, counter };
+}
+
+/** Rule 20f. */
+function retain(draft: Draft, { id, fingerprint, retention }: Operation, outcome: Decided, now: Micros): void {
+  const { kind, existed, weak, version, counter } = outcome;
+  const { idempotencyKey, recorder } = retention!;
+  const entry = {
+    opTime: id.time,
+    opIncarnation: id.incarnation,
+    fingerprint,
+    applied: kind === 'applied',
+    existed,
+    weak,
+    version,
+    counter,
+    idempotencyKey,
+    recorder,
+  };
+  draft.retained &&= draft.retained.with(entry, now);
 }
 
 /**
@@ -313,7 +351,7 @@ function record(
 }
 
 /** Copies field by field: this runs for every write on every replica, and a spread is several times slower. */
-function draftOf(base: State, owner: ProcessId | null): Draft {
+function draftOf(base: State, owner: ProcessId | null, retained: RetainedOutcomes | null): Draft {
   return {
     version: base.version,
     value: base.value,
@@ -324,6 +362,7 @@ function draftOf(base: State, owner: ProcessId | null): Draft {
     weak: base.weak,
     window: base.window,
     windowFloor: base.windowFloor,
+    retained,
     intent: base.intent,
   };
 }

@@ -6,6 +6,7 @@ import { formatVersion, NO_VERSION, sameVersion, type Version } from './version.
 import { isAddition, type Increment } from './counter.js';
 import { pendingBytes, type Lock, type Release } from './intent.js';
 import { transactionBytes, transactionFingerprint, type Transaction } from './transaction.js';
+import type { Retention } from './retained-outcomes.js';
 
 /** The precondition of a conditional write. */
 export type Expectation = 'absent' | Version;
@@ -92,6 +93,8 @@ export interface Operation {
   readonly form: Form;
   readonly mutation: Mutation;
   readonly fingerprint: number;
+  /** Set by the node that runs a write with an idempotency key (rule 20f). Requests do not transmit it. */
+  readonly retention?: Retention | undefined;
 }
 
 /**

@@ -17,6 +17,7 @@ import type { Operation } from './operation.js';
 import { highest, type ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 import type { Version } from './version.js';
+import type { RetainedOutcomes } from './retained-outcomes.js';
 
 /** The inputs that replicas need to compute the same state as the coordinator. Sent once per batch of writes. */
 export interface OwnerWriteContext {
@@ -37,6 +38,20 @@ export interface OwnerWriteMessage {
   readonly key: string;
   readonly parent: Ballot;
   readonly operation: Operation;
+  /**
+   * The ascending indexes of the retained outcomes that the write drops (rule 20h). Absent if the owner retains none.
+   * It then does not say which operations have an idempotency key, so the replica stops retaining too (rule 20i).
+   */
+  readonly dropped?: readonly number[] | undefined;
+}
+
+export const NOTHING_DROPPED: readonly number[] = [];
+
+export interface RetentionPolicy {
+  /** Whether a key without retained outcomes should start to retain them, which takes a full state (rule 20i). */
+  readonly mayStart: boolean;
+  /** Returns the ascending indexes of the outcomes that their idempotency records no longer need. */
+  droppable(key: string, retained: RetainedOutcomes): readonly number[];
 }
 
 export interface AppliedOwnerWrite {
@@ -53,6 +68,7 @@ export interface OwnerTerms {
   readonly uncommitted?: Ballot | undefined;
   /** Whether a new value needs a recent ballot (rule 24a). */
   readonly ordersByTime?: boolean;
+  readonly retention?: RetentionPolicy;
 }
 
 /** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */
@@ -79,12 +95,14 @@ export function applyOwnerWrite(
   record: ReplicaRecord,
   operation: Operation,
   context: OwnerWriteContext,
+  dropped?: readonly number[],
 ): AppliedOwnerWrite | undefined {
   const { state: base } = record;
   const ballot = nextBallot(record);
   if (base === null || base.blind || ballot === undefined) return undefined;
   const { now, windowSize, lifetime } = context;
-  const terms = { ballot, owner: base.owner, now, windowSize, lifetime };
+  const retained = dropped === undefined ? null : base.retained?.without(dropped);
+  const terms = { ballot, owner: base.owner, now, windowSize, lifetime, retained };
   const { state, outcomes } = applyOperations(base, [operation], terms);
   const outcome = outcomes[0];
   if (state === base || (outcome?.kind !== 'applied' && outcome?.kind !== 'mismatch')) return undefined;

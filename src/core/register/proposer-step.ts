@@ -3,6 +3,7 @@ import type { Seed } from './adopt-state.js';
 import type { Ballot, Micros, ProcessId } from './ballot.js';
 import type { Operation } from './operation.js';
 import type { State } from './state.js';
+import type { RetainedOutcomes } from './retained-outcomes.js';
 
 export interface ProposerOptions {
   readonly self: ProcessId;
@@ -15,6 +16,8 @@ export interface ProposerOptions {
   readonly waitForAll: boolean;
   readonly windowSize: number;
   readonly lifetime: Micros;
+  /** Returns the retained outcomes that a state derived from `base` starts from. Default: none. */
+  readonly retainedAfter?: ((base: State) => RetainedOutcomes | null) | undefined;
   /** The maximum clock skew (D in docs/protocol.md rule 1). */
   readonly clockBound: Micros;
   /** A state supplied by repair, which is adopted if it is newer than those of the replicas. */

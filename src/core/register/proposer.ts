@@ -315,7 +315,15 @@ export class Proposer {
 
   #apply(base: State, ballot: Ballot, owner: ProcessId | null, now: Micros): void {
     const { operations, windowSize, lifetime } = this.#options;
-    const { state, outcomes } = applyOperations(base, operations, { ballot, owner, now, windowSize, lifetime });
+    const retained = this.#options.retainedAfter?.(base);
+    const { state, outcomes } = applyOperations(base, operations, {
+      ballot,
+      owner,
+      now,
+      windowSize,
+      lifetime,
+      retained,
+    });
     this.#state = state;
     this.#outcomes = outcomes;
   }

@@ -3,6 +3,7 @@ import type { Micros, ProcessId } from './ballot.js';
 import { OpWindow } from './op-window.js';
 import { NO_VERSION, sameVersion, type Version } from './version.js';
 import { pendingBytes, sameIntent, type Intent } from './intent.js';
+import type { RetainedOutcomes } from './retained-outcomes.js';
 
 /** Tells clients how to decode a value. Nodes treat values as opaque bytes. */
 export type ValueEncoding = 'bytes' | 'msgpack';
@@ -29,6 +30,8 @@ export interface StateFields {
    * unrecognized.
    */
   readonly windowFloor: Micros;
+  /** Null if the state has none. Any copy of a state may omit them, which loses only answers to retries (rule 20i). */
+  readonly retained?: RetainedOutcomes | null;
   /** The lock of a transaction, if the key has one. */
   readonly intent?: Intent | null;
   /** True if the disk has lost the value, the pending value and the window. The other fields are still known (rule 28). */
@@ -56,6 +59,7 @@ export class State implements StateFields {
   readonly blind: boolean;
   readonly weak: boolean;
   readonly windowFloor: Micros;
+  readonly retained: RetainedOutcomes | null;
   readonly intent: Intent | null;
   /** A damaged state throws when its value or window is read, so that it can never pass for an empty one. */
   readonly isDamaged: boolean;
@@ -78,6 +82,7 @@ export class State implements StateFields {
     this.blind = fields.blind;
     this.weak = fields.weak;
     this.windowFloor = fields.windowFloor;
+    this.retained = fields.retained ?? null;
     this.intent = fields.intent ?? null;
     this.isDamaged = fields.isDamaged === true;
     if (packed !== undefined) this.keepPacked(packed);
@@ -108,10 +113,11 @@ export class State implements StateFields {
     return this.#valueAt < 0 ? 0 : this.#packed.length - this.#valueAt;
   }
 
-  /** The combined size of the value, any pending value and the deduplication window, in bytes. */
+  /** The combined size of the value, any pending value, the window and the retained outcomes, in bytes. */
   get size(): number {
     const pending = this.intent === null ? 0 : pendingBytes(this.intent);
-    return pending + this.valueLength + (this.#window?.bytes.length ?? this.#windowEnd - this.#windowAt);
+    const retained = this.retained === null ? 0 : this.retained.bytes.length;
+    return pending + retained + this.valueLength + (this.#window?.bytes.length ?? this.#windowEnd - this.#windowAt);
   }
 
   /** The cached encoding, so that a state is encoded only once for both storage and the network. */
@@ -144,6 +150,7 @@ export class State implements StateFields {
       weak,
       window,
       windowFloor,
+      retained: this.retained,
       intent,
       ...changes,
     });
@@ -196,9 +203,19 @@ export function sameState(a: State, b: State): boolean {
       a.windowFloor === b.windowFloor &&
       sameOwner(a.owner, b.owner) &&
       sameIntent(a.intent, b.intent) &&
+      retainedAgree(a.retained, b.retained) &&
       sameBytes(a.value, b.value) &&
       sameBytes(a.window.bytes, b.window.bytes))
   );
+}
+
+function retainedAgree(a: RetainedOutcomes | null, b: RetainedOutcomes | null): boolean {
+  return a === null || b === null || (a.floor === b.floor && sameBytes(a.bytes, b.bytes));
+}
+
+/** Returns a record or message whose state has no retained outcomes, so that releases before 0.4.0 can read it. */
+export function withoutRetained<T extends { readonly state?: State | null }>(holder: T): T {
+  return holder.state?.retained == null ? holder : { ...holder, state: holder.state.with({ retained: null }) };
 }
 
 function sameOwner(a: ProcessId | null, b: ProcessId | null): boolean {

@@ -101,7 +101,7 @@ function readFullRecord(
 
 /** Omits the fields in which replicas may differ, so that an unchanged key has the same bytes in every backup. */
 function backupRecord(accepted: Ballot, stored: State): ReplicaRecord {
-  const state = stored.intent === null ? stored : stored.with({ intent: null });
+  const state = stored.with({ intent: null, retained: null });
   return { promised: accepted, accepted, state, maxOpTime: state.opTimeMax };
 }
 

@@ -42,6 +42,7 @@ interface OwnerPathDeps {
 export interface OwnWrite extends AppliedOwnerWrite {
   /** The record's accepted ballot before the write. */
   readonly parent: Ballot;
+  readonly dropped: OwnerWriteMessage['dropped'];
   readonly change: NewRecord;
 }
 
@@ -58,7 +59,10 @@ export class OwnerPath {
     if (entry === undefined || isDamaged(entry.record) || ownerBallot(entry.record, terms) === undefined)
       return undefined;
     const { accepted: parent } = entry.record;
-    const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context);
+    const { retained } = entry.record.state!;
+    if (retained === null && terms.retention?.mayStart === true) return undefined;
+    const dropped = retained === null ? undefined : terms.retention?.droppable(key, retained);
+    const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context, dropped);
     if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
       return undefined;
     const { record, outcome } = ownerWriteApplied;
@@ -68,6 +72,7 @@ export class OwnerPath {
       record,
       outcome,
       parent,
+      dropped,
       change: this.#replace(key, entry.record, record, this.deps.self.node, terms.operation),
     };
   }
@@ -175,7 +180,7 @@ export class OwnerPath {
     const { key, parent, operation } = message;
     if (!sameBallot(entry.record.accepted, parent)) return undefined;
     if (isDamaged(entry.record)) return undefined;
-    const ownerWriteApplied = applyOwnerWrite(entry.record, operation, context);
+    const ownerWriteApplied = applyOwnerWrite(entry.record, operation, context, message.dropped);
     if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
       return undefined;
     return this.#replace(key, entry.record, ownerWriteApplied.record, from, operation);
@@ -212,12 +217,12 @@ export function replayOf(codec: OwnerWriteCodec): FrameReplay {
     replay: (bytes, recordOf) => {
       const { context, messages } = codec.unpack(bytes);
       const made = new Map<string, ReplicaRecord>();
-      for (const { key, parent, operation } of messages) {
+      for (const { key, parent, operation, dropped } of messages) {
         const record = made.get(key) ?? recordOf(key);
         if (record === undefined || !sameBallot(record.accepted, parent)) continue;
         const after = isDamaged(record)
           ? replayOnDamaged(record, operation, context)
-          : applyOwnerWrite(record, operation, context)?.record;
+          : applyOwnerWrite(record, operation, context, dropped)?.record;
         if (after !== undefined) made.set(key, after);
       }
       return Array.from(made, ([key, record]) => ({ key, record }));

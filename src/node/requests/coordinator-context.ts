@@ -23,6 +23,8 @@ import type { SampledWrite, WriteToTime } from './sampled-write.js';
 import type { UncommittedWrites } from './uncommitted-writes.js';
 import type { Intent } from '../../core/register/intent.js';
 import type { RecordStep } from '../replica/record-watcher.js';
+import type { RetentionPolicy } from '../../core/register/owner-path.js';
+import type { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
 
 export interface CoordinatorContext {
   readonly self: ProcessId;
@@ -56,6 +58,15 @@ export interface CoordinatorContext {
     take(pending: PendingRequest<MutateRequest>): boolean;
   };
   readonly uncommitted: UncommittedWrites;
+  /** Manages the outcomes that keys retain for writes with an idempotency key (docs/protocol.md rule 20). */
+  readonly retention: RetentionPolicy & {
+    /** Must be called before such a write runs. */
+    begin(opTime: Micros): Recording;
+    /** Returns the retained outcomes that a state derived from `base` starts from. */
+    carriedOver(key: string, base: State): RetainedOutcomes | null;
+    /** Called when a majority has accepted a state from this node. */
+    chosen(key: string, ballot: Ballot, state: State): void;
+  };
   /** The requests that wait for a transaction's lock. */
   readonly intents: {
     /** Makes a request wait for the intent that it found in the state with ballot `seenAt`. */
@@ -71,6 +82,13 @@ export interface CoordinatorContext {
   /** Returns the timeout for one attempt, which grows with this node's in-flight load. */
   readonly attemptTimeoutMs: () => number;
   readonly counters: { ownerRounds: number; slowRounds: number };
+}
+
+/** One execution of a write whose outcome its key retains. */
+export interface Recording {
+  readonly recorder: string;
+  /** Lets the key drop the outcome. Must be called at most once. */
+  end(): void;
 }
 
 export interface IntentWaiter {

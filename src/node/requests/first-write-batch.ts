@@ -42,7 +42,8 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
     const base = State.absent(Math.max(replica.floor.time, firstWrites.peerFloor));
     const ballot = mint.mint(key, clock.physicalMicros(), operation.id.time);
     const lifetime = OPERATION_LIFETIME_MS * 1_000;
-    const terms = { ballot, owner: self, now: this.#now, windowSize: OP_WINDOW_SIZE, lifetime };
+    const retained = this.context.retention.carriedOver(key, base);
+    const terms = { ballot, owner: self, now: this.#now, windowSize: OP_WINDOW_SIZE, lifetime, retained };
     const { state, outcomes } = applyOperations(base, [operation], terms);
     const outcome = outcomes[0]!;
     const message = { kind: 'accept', key, ballot, state, skewEvidence: undefined, base: undefined } as const;

@@ -13,7 +13,7 @@ import {
 } from '../../core/idempotency-record.js';
 import { outcomeToRecord, refusalAsUnknown } from '../../core/idempotency-outcome.js';
 import { majority } from '../../core/level.js';
-import { areOfDifferentUsers } from '../../core/operation-user.js';
+import { areOfDifferentUsers, isSameOperation } from '../../core/operation-user.js';
 import { isLookUp } from '../../core/register/operation.js';
 import { withCounter, type ErrorReply, type MutateRequest, type Reply } from '../../core/request.js';
 import type { Kv } from '../../ports/kv.js';
@@ -21,7 +21,13 @@ import { NO_VERSION } from '../../core/register/version.js';
 import { IdempotencyRegister, isConflict } from './idempotency-register.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
-import { serverMicros, unreachableOf, type CoordinatorContext, type Ticking } from './coordinator-context.js';
+import {
+  serverMicros,
+  unreachableOf,
+  type CoordinatorContext,
+  type Recording,
+  type Ticking,
+} from './coordinator-context.js';
 
 /** How long after an operation's time its attempt is presumed to be in flight. */
 const IN_FLIGHT_MS = 1_000;
@@ -49,7 +55,13 @@ export class IdempotentWrite implements Ticking {
   /** The key's `windowFloor` in the last TOO_OLD reply, and when that reply arrived. */
   #floor = 0;
   #tooOldAtMs = 0;
+  /** An operation id that was never applied, unless the record has its outcome (rule 20g). */
+  #renewable = NO_BALLOT;
   #polls = 0;
+  /** Whether an execution of this attempt ended without telling if it had applied the write. */
+  #mayHaveApplied = false;
+  /** The execution whose outcome this attempt is storing. */
+  #recording: Recording | undefined;
   /** The reply to send if the deadline passes while this attempt is queued or is storing its result. */
   #replyAtDeadline: Reply | undefined;
 
@@ -160,7 +172,7 @@ export class IdempotentWrite implements Ticking {
     if (claim.outcome !== null) return this.#end(this.#recorded(claim.outcome), claim);
     const others = otherAttempts(claim, this.#attempt);
     this.#isAlone = !claim.shared && others.length === 0;
-    if (this.#isAlone) this.#renew(claim);
+    if (this.#isAlone || isSameOperation(claim.operation, this.#renewable)) this.#renew(claim);
     else if (claim.operation.time <= this.#floor) this.#awaitOthers(claim, others);
     else if (this.#shouldWaitFor(claim)) this.#poll();
     else if (claim.shared) this.#execute(claim);
@@ -221,13 +233,29 @@ export class IdempotentWrite implements Ticking {
 
   #execute(claim: IdempotencyRecord): void {
     const { request } = this.#pending;
-    const operation = { ...request.operation, id: claim.operation, form: 'consensus' } as const;
+    const recording = this.#context.retention.begin(claim.operation.time);
+    const retention = { idempotencyKey: this.#name, recorder: recording.recorder };
+    const { mutation, fingerprint } = request.operation;
+    const operation = { id: claim.operation, form: 'consensus', mutation, fingerprint, retention } as const;
     this.#run({ ...request, operation, timeoutMs: this.#timeLeft() }, (reply) => {
-      if (reply.kind !== 'error' || reply.error.code !== 'TOO_OLD') return this.#record(claim, reply);
-      this.#floor = reply.error.floor ?? claim.operation.time;
-      this.#tooOldAtMs = this.#context.clock.monotonicMs();
-      this.#join(claim);
+      if (reply.kind === 'error' && (reply.error.code === 'TOO_OLD' || reply.renewAbove !== undefined)) {
+        recording.end();
+        return this.#onTooOld(claim, reply);
+      }
+      this.#recording = recording;
+      this.#record(claim, reply);
     });
+  }
+
+  #onTooOld(claim: IdempotencyRecord, { error, renewAbove }: ErrorReply): void {
+    this.#floor = renewAbove ?? error.floor ?? claim.operation.time;
+    this.#tooOldAtMs = this.#context.clock.monotonicMs();
+    if (renewAbove !== undefined) {
+      this.#renewable = claim.operation;
+      // An attempt that joined later may have stored the outcome, which the key has then dropped.
+      this.#mayHaveApplied ||= !error.definite;
+    }
+    this.#join(claim);
   }
 
   /** Stores the outcome in the idempotency record, or withdraws if this attempt applied nothing. */
@@ -245,7 +273,7 @@ export class IdempotentWrite implements Ticking {
   }
 
   #withdraw(refusal: ErrorReply): void {
-    const reply = this.#isAlone ? refusal : refusalAsUnknown(refusal);
+    const reply = this.#isAlone && !this.#mayHaveApplied ? refusal : refusalAsUnknown(refusal);
     if (this.#attempt === undefined) this.#end(reply);
     else this.#report(reply, (claim) => ({ ...claim, attempts: otherAttempts(claim, this.#attempt) }));
   }
@@ -271,6 +299,7 @@ export class IdempotentWrite implements Ticking {
 
   #end(reply: Reply, stored?: IdempotencyRecord): void {
     this.#stopTicking();
+    if (stored?.outcome != null) this.#recording?.end();
     this.#onEnd(this.#name, stored);
     this.#pending.answer(reply);
   }

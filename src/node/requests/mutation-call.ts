@@ -2,7 +2,7 @@
 import { damagedKey } from '../../core/damage-refusal.js';
 import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
-import { blockingIntent, type Decided } from '../../core/register/mutation.js';
+import { blockingIntent, type Decided, type Outcome } from '../../core/register/mutation.js';
 import type { Proposer } from '../../core/register/proposer.js';
 import { withCounter, type MutateRequest, type Reply } from '../../core/request.js';
 import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
@@ -223,9 +223,7 @@ export class MutationCall implements QueuedCall, Ticking {
           ? refusals.outcomeUnknown('an earlier attempt may have been applied')
           : refusals.conditionFailed(this.#found(proposer, member, outcome, acknowledged));
       case 'too-old':
-        return may
-          ? refusals.outcomeUnknown("the operation is older than the key's deduplication window")
-          : refusals.tooOld(outcome.floor);
+        return tooOldReply(outcome, may);
       case 'op-mismatch':
         return refusals.opMismatch();
       case 'conflict':
@@ -276,6 +274,13 @@ export class MutationCall implements QueuedCall, Ticking {
     const receipt = receiptOf(this.#context, pending, outcome, { accepted, acknowledged, rounds, degraded });
     return writeResult(this.#context, pending, outcome, chosen.ballot, receipt);
   }
+}
+
+function tooOldReply({ floor, isRenewable }: Extract<Outcome, { kind: 'too-old' }>, mayHaveApplied: boolean): Reply {
+  const reply = mayHaveApplied
+    ? refusals.outcomeUnknown("the operation is older than the key's deduplication window")
+    : refusals.tooOld(floor);
+  return isRenewable === true ? { ...reply, renewAbove: floor } : reply;
 }
 
 /** Returns the outcome of an owner write if the chosen state derives from it (docs/protocol.md rule 6f). */

@@ -49,12 +49,12 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
 
   /** Adds or refuses a write. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { replica, self, timed, uncommitted } = this.context;
+    const { replica, self, timed, uncommitted, retention } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
     const { operation, above, name } = request;
     if (isIncrement(request) && !this.#canFollowIncrements(replicas)) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
-    const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime };
+    const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime, retention };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return this.#refuseIfTooOld(pending, terms);
     const { weak } = write.outcome;
@@ -165,6 +165,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
       key,
       parent: write.parent,
       operation: request.operation,
+      dropped: write.dropped,
     }));
     return { context: this.#context, messages };
   }
@@ -217,6 +218,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   }
 
   #decided({ pending, write }: OwnerRow, receipt: ReceiptShape): Reply {
+    this.context.retention.chosen(pending.key, write.record.accepted, write.record.state);
     const found = writeResult(this.context, pending, write.outcome, write.record.accepted, receipt);
     return write.outcome.kind === 'applied' ? found : refusals.conditionFailed(found);
   }

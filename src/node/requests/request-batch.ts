@@ -102,7 +102,8 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
 
   protected add(row: R): void {
     this.rows.push(row);
-    this.#bytes += sizeOf(row.pending.request);
+    const { request } = row.pending;
+    this.#bytes += sizeOf(request) + (request.kind === 'mutate' ? (request.name?.length ?? 0) : 0);
     if (this.rows.length >= FRAME_OPERATIONS_MAX || this.#bytes >= FRAME_BYTES_MAX) this.close();
   }
 

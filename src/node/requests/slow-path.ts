@@ -91,6 +91,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
       promises,
       windowSize: OP_WINDOW_SIZE,
       lifetime: OPERATION_LIFETIME_MS * 1_000,
+      retainedAfter: (base) => this.#context.retention.carriedOver(key, base),
       clockBound: CLOCK_BOUND_MS * 1_000,
     });
     this.proposer = proposer;
@@ -168,6 +169,8 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     const { queue, uncommitted } = this.#context;
     const { key, replicas } = this.#plan;
     if (this.proposer.failure === undefined) {
+      const { ballot, state } = this.proposer.chosen;
+      this.#context.retention.chosen(key, ballot, state);
       // This round has preempted the owner writes that still await a majority (docs/protocol.md rule 6f).
       uncommitted.retry(key);
       queue.chosen(key, replicas, this.proposer);

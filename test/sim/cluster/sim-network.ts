@@ -14,6 +14,7 @@ import type { Observer } from '../checkers/observer.js';
 import type { Prng } from '../plan/prng.js';
 import type { Host, Scheduler } from './scheduler.js';
 import { isStep } from '../../../src/core/register/operation.js';
+import { replyFrameAt, requestFrameAt } from '../../../src/adapters/wire/older-states.js';
 
 export interface NetworkOptions {
   /** The mean one-way delay of a frame. */
@@ -112,18 +113,25 @@ export class SimNetwork {
         }
       },
       send: (to, frame) => {
-        for (const peer of to) this.#send(node, peer, frame);
+        for (const peer of to)
+          this.#send(
+            node,
+            peer,
+            frame.kind === 'heartbeat' ? frame : requestFrameAt(this.#wireVersion(node, peer), frame),
+          );
       },
       queuedBytes: () => 0,
-      wireVersion: (peer) =>
-        this.options.olderNodes?.some((id) => id === node || id === peer)
-          ? 10
-          : (this.options.wireVersion ?? WIRE_VERSION_MAX),
+      wireVersion: (peer) => this.#wireVersion(node, peer),
       reset: (peer) => {
         this.#drop(node, peer, 'reset', true);
       },
       stop: () => Promise.resolve(),
     };
+  }
+
+  #wireVersion(node: string, peer: string): number {
+    const { olderNodes, wireVersion = WIRE_VERSION_MAX } = this.options;
+    return olderNodes?.some((id) => id === node || id === peer) ? 10 : wireVersion;
   }
 
   /** Removes a dead process. Connected peers see the link close, unless that direction is blocked. */
@@ -200,7 +208,7 @@ export class SimNetwork {
       const epoch = link.to.epoch();
       const answer = (reply: ReplyFrame): void => {
         this.observer.replied(peer, node, frame, reply, epoch);
-        if (link.up) this.#answer(link, reply);
+        if (link.up) this.#answer(link, replyFrameAt(this.#wireVersion(node, peer), reply));
       };
       if (this.options.byKey && hasSingleReply(frame)) answer(exceptingAll(frame));
       else link.to.receiver?.asked(link.from.process, position, this.wire.request(frame), answer);

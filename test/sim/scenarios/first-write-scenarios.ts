@@ -82,7 +82,7 @@ export const FIRST_WRITE_SCENARIOS: readonly DirectedScenario[] = [
       fill 40
       a again via n2
       run 3s
-      a                                     => OUTCOME_UNKNOWN (unknown)
+      a                                     => ok linearizable replayed
       s: get x via n1                       => fill39 linearizable
     `,
   },

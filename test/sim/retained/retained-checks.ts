@@ -1,0 +1,139 @@
+/** Directed checks of retained outcomes (docs/protocol.md rule 20). Each throws if it fails. */
+import assert from 'node:assert/strict';
+import { makeIncrement } from '../../../src/core/register/counter.js';
+import { LOOK_UP, type Mutation } from '../../../src/core/register/operation.js';
+import type { Version } from '../../../src/core/register/version.js';
+import type { Reply } from '../../../src/core/request.js';
+import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
+
+const addTwo = (): Mutation => makeIncrement(2);
+const codeOf = (reply: Reply): string => (reply.kind === 'error' ? reply.error.code : reply.kind);
+
+/** Repeats every write. An applied one must return its first result, and any other must end as `otherwise`. */
+function assertAnswers(run: InterruptedWrites, otherwise = 'mutated'): void {
+  assert.equal(new Set(run.writes.map(({ created }) => created === undefined)).size, 2);
+  for (const write of run.writes) {
+    const { key, created, mutation } = write;
+    const before = run.versionOf(key);
+    const reply = run.repeat(write);
+    assert.equal(codeOf(reply), created === undefined ? otherwise : 'mutated');
+    if (reply.kind !== 'mutated') continue;
+    assert.deepEqual(reply.version, created ?? run.versionOf(key));
+    assert.equal(reply.receipt.replayed, created !== undefined);
+    if (created !== undefined) assert.deepEqual(run.versionOf(key), before);
+    if (mutation.kind === 'increment') assert.equal(reply.counter, created === undefined ? 102 : 7);
+  }
+}
+
+function answersAfterCrash(mutationOf: (version: Version) => Mutation, otherwise?: string): void {
+  const run = new InterruptedWrites(mutationOf);
+  run.interrupt();
+  run.flood('n1');
+  assertAnswers(run, otherwise);
+}
+
+/** Repeats the applied writes after their keys have lost the retained outcomes. */
+function assertUnknownOrReplayed(run: InterruptedWrites): void {
+  const applied = run.writes.filter(({ created }) => created !== undefined);
+  const codes = applied.map((write) => {
+    const before = run.versionOf(write.key);
+    const code = codeOf(run.repeat(write));
+    assert.deepEqual(run.versionOf(write.key), before);
+    return code;
+  });
+  assert.deepEqual(new Set(codes), new Set(['mutated', 'OUTCOME_UNKNOWN']));
+}
+
+function retainedCount({ cluster, writes }: InterruptedWrites): number {
+  const entriesOf = ({ key }: Write): unknown[] => cluster.node('n2').disk.synced(key)!.state!.retained!.entries();
+  return writes.flatMap(entriesOf).length;
+}
+
+export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
+  'an interrupted put gets its answer': () => answersAfterCrash(() => put('6')),
+  'an interrupted delete gets its answer': () => answersAfterCrash(() => ({ kind: 'delete', expect: null })),
+  'an interrupted increment gets its sum': () => answersAfterCrash(addTwo),
+  'an interrupted compare-and-set gets its answer': () =>
+    answersAfterCrash((version) => put('6', version), 'CONDITION_FAILED'),
+
+  'a look-up finds an interrupted write, or prevents it'() {
+    const run = new InterruptedWrites(addTwo);
+    run.interrupt();
+    run.flood('n1');
+    for (const write of run.writes) {
+      const found = codeOf(run.repeat({ ...write, mutation: LOOK_UP }));
+      assert.equal(found, write.created === undefined ? 'CONDITION_FAILED' : 'mutated');
+      const reply = run.repeat(write);
+      assert.equal(reply.kind === 'mutated' ? reply.counter : undefined, write.created && 7);
+    }
+  },
+
+  'retained outcomes survive a crash of every replica'() {
+    const run = new InterruptedWrites(() => put('6'));
+    run.interrupt('n1', ['n1', 'n2', 'n3']);
+    run.flood('n1');
+    assertAnswers(run);
+  },
+
+  'outcomes whose callers stay away move to their records'() {
+    const run = new InterruptedWrites(addTwo);
+    run.interrupt();
+    assert(retainedCount(run) > 0);
+    for (const pauseMs of [40_000, 100]) {
+      run.run(pauseMs);
+      run.flood('n1');
+    }
+    assert.equal(retainedCount(run), 0);
+    assertAnswers(run);
+  },
+
+  'the next write drops an outcome once it is recorded, and not before'() {
+    const run = new InterruptedWrites(addTwo);
+    const replies = run.begin('n1');
+    run.run(1_000, () => replies.size === run.writes.length);
+    run.flood('n1');
+    assert.equal(retainedCount(run), 0);
+    const { key } = run.writes[0]!;
+    const n1 = run.cluster.node('n1');
+    const retained = (): number => n1.disk.synced(key)!.state!.retained!.entries().length;
+    n1.execute(run.request('n1', key, addTwo(), 'second'), () => undefined);
+    run.run(1_000, () => retained() === 1);
+    run.call('n1', run.request('n1', key, put('0')));
+    assert.equal(retained(), 1);
+  },
+
+  'a paused attempt applies nothing after its outcome was dropped'() {
+    const run = new InterruptedWrites(addTwo);
+    const late = run.begin('n3');
+    run.cluster.node('n3').pause();
+    for (const write of run.writes) assert.equal(codeOf(run.repeat(write, 'n1')), 'mutated');
+    run.flood('n1');
+    run.cluster.node('n3').resume();
+    run.run(10_000, () => late.size === run.writes.length);
+    for (const write of run.writes) {
+      const reply = late.get(write)!;
+      assert.equal(reply.kind === 'mutated' ? reply.counter : codeOf(reply), 7);
+      const sum = run.call('n1', run.request('n1', write.key, makeIncrement(0)));
+      assert.equal(sum.kind === 'mutated' && sum.counter, 100);
+    }
+  },
+
+  'an outcome that an LWW write erased stays unknown'() {
+    const run = new InterruptedWrites(addTwo);
+    run.interrupt();
+    run.flood('n1', 'latency');
+    run.flood('n1');
+    assertUnknownOrReplayed(run);
+  },
+
+  'an outcome that an older coordinator did not retain stays unknown'() {
+    const run = new InterruptedWrites(() => put('6'));
+    run.cluster.network.options.olderNodes = ['n1'];
+    // n1 now owns states that it received without their retained outcomes, which the other replicas still hold.
+    for (const { key } of run.writes) run.call('n2', run.request('n2', key, put('0', 'absent')));
+    run.interrupt();
+    run.cluster.network.options.olderNodes = [];
+    run.flood('n2');
+    assertUnknownOrReplayed(run);
+  },
+};
