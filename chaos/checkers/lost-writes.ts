@@ -80,8 +80,10 @@ function lostBefore(
 
 /** Returns the values that the key may have had after its last acknowledged write, before unanswered increments. */
 function lastValues(writes: readonly Operation[], acknowledged: readonly Operation[]): Value[] {
-  const last = writes.filter((one) => !isUnansweredSum(one) && !isMadeObsolete(one, acknowledged));
-  const mayBeAbsent = !acknowledged.some(isLinearizable) || last.some(({ ttlMs }) => ttlMs > 0);
+  // A replayed commit acknowledges an increment without its sum. The serializability checker verifies that it counts.
+  const known = acknowledged.filter((one) => one.by === undefined || !isUnansweredSum(one));
+  const last = writes.filter((one) => !isUnansweredSum(one) && !isMadeObsolete(one, known));
+  const mayBeAbsent = !known.some(isLinearizable) || last.some(({ ttlMs }) => ttlMs > 0);
   return [...last.map(writtenValue), ...(mayBeAbsent ? [null] : [])];
 }
 

@@ -8,7 +8,7 @@ import { KEEP_EXPIRY } from '../../src/core/register/operation.js';
 import { formatVersion } from '../../src/core/register/version.js';
 import type { MutateReply, PageReply, Reply } from '../../src/core/request.js';
 import { formatTransactionHandle } from '../../src/core/transaction/transaction-handle.js';
-import { snapshotIn } from '../../src/core/transaction/transaction-replies.js';
+import { snapshotIn, sumsByKey } from '../../src/core/transaction/transaction-replies.js';
 import type { TransactionItem } from '../../src/core/register/transaction.js';
 import { labelOf, withoutVersion, type HistoryWriter } from '../history-writer.js';
 import type { HistoryItem, HistoryReceipt } from '../history.js';
@@ -25,8 +25,9 @@ export function beginTransaction(writer: HistoryWriter, request: TransactionRequ
 function beginCommit(writer: HistoryWriter, { transaction, name }: TransactionRequest): TransactionWaiter {
   const { action, items } = transaction;
   const named = name === null ? {} : { op: name, named: true };
+  const recorded = items.map(itemOf);
   const begun = writer.begin('', 'commit', {
-    items: items.map(itemOf),
+    items: recorded,
     ...(action === 'commit' ? {} : { retried: true }),
     // A validation does not use up its idempotency key. The key matters only if the reply is a replay.
     ...(action === 'validate' ? {} : named),
@@ -34,7 +35,11 @@ function beginCommit(writer: HistoryWriter, { transaction, name }: TransactionRe
   return {
     resolve(reply) {
       const receipt = receiptOf(reply as MutateReply);
-      begun.succeededWith({ receipt, ...(receipt.replayed === true ? named : {}) });
+      const sums = sumsByKey(transaction, reply as MutateReply);
+      const summed = sums && {
+        items: recorded.map((item) => (item.by === undefined ? item : { ...item, value: labelOf(sums[item.key]) })),
+      };
+      begun.succeededWith({ receipt, ...summed, ...(receipt.replayed === true ? named : {}) });
     },
     reject(error) {
       const { code, key, operation, incrementFailure } = error;

@@ -46,6 +46,8 @@ export interface AttemptChannel {
   readonly supportsIncrements: boolean;
   /** False if the node runs a release without transactions. */
   readonly supportsTransactions: boolean;
+  /** Whether a transaction may increment a key or keep its expiry. */
+  readonly supportsComputedWrites: boolean;
   /** False if the node runs a release without reservations, or is another kind of database. */
   readonly keepsReservations: boolean;
   /** Whether the node accepts `isRetry` on a request. */

@@ -107,7 +107,8 @@ export function toMutateResult(key: string, reply: MutateReply): MutateResult {
 export function toAnswerError(reply: ErrorReply, key?: string, expectsAbsent = false): FulcrumError {
   const { version, existed, receipt, serverMicros = 0 } = reply;
   const error = callerError(reply, expectsAbsent ? key : undefined);
-  if (error.code !== 'CONDITION_FAILED') return new FulcrumError(error);
+  if (error.code !== 'CONDITION_FAILED')
+    return new FulcrumError(error.incrementFailure === undefined ? error : { ...error, key });
   if (version === undefined)
     return new FulcrumError({ ...error, receipt: receipt && toReceipt(receipt, undefined, serverMicros) });
   const text = version.time === 0 ? undefined : formatVersion(version);

@@ -297,15 +297,16 @@ const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, str
 };
 
 export function counterError(failure: CounterFailure): ErrorDetails {
-  return never(...COUNTER_PROBLEMS[failure]).error;
+  return { ...never(...COUNTER_PROBLEMS[failure]).error, incrementFailure: failure };
 }
 
 /**
  * Returns the error for the caller. Between nodes and the SDK, every refused increment is a failed condition, and a
  * failed condition does not name its key. `absentKey` is the key of a write that required it to have no value.
  */
-export function callerError({ error, counter, existed }: ErrorReply, absentKey?: string): ErrorDetails {
-  if (typeof counter === 'string') return counterError(counter);
+export function callerError({ error, counter, existed, failedItem }: ErrorReply, absentKey?: string): ErrorDetails {
+  if (typeof counter === 'string')
+    return { ...counterError(counter), ...(failedItem !== undefined && { message: error.message }) };
   if (absentKey === undefined || error.code !== 'CONDITION_FAILED' || existed !== true) return error;
   const message = `the key ${JSON.stringify(absentKey)} already exists. Nothing was changed; use another key, or update this one`;
   return { ...error, message };
@@ -317,6 +318,13 @@ export const INCREMENT_UNSUPPORTED =
 
 export function incrementUnsupported(): ErrorReply {
   return never('UNAVAILABLE', INCREMENT_UNSUPPORTED);
+}
+
+export function computedWritesUnsupported(): ErrorReply {
+  return never(
+    'UNAVAILABLE',
+    'increment and keepExpiry in a transaction need nodes of release 0.4.0 or later, and no such replica is reachable. Nothing was done; finish the upgrade, or read the key and put it',
+  );
 }
 
 export function transactionsUnsupported(): ErrorReply {

@@ -170,6 +170,8 @@ export interface MutateReply {
   readonly existed: boolean | null;
   /** The result of an increment. */
   readonly counter?: CounterResult | undefined;
+  /** The sums of a transaction's increments, in key order. A replay has none. */
+  readonly sums?: readonly number[] | undefined;
   readonly receipt: ReceiptShape;
   readonly serverMicros: number;
 }
@@ -203,7 +205,9 @@ export interface ErrorReply {
   readonly version?: Version | undefined;
   /** CONDITION_FAILED: whether the key has a value. */
   readonly existed?: boolean | undefined;
-  /** The result of an increment, or the index of the item whose check failed a transaction. */
+  /** CONDITION_FAILED of a transaction: the index of the item whose check or increment failed. */
+  readonly failedItem?: number | undefined;
+  /** The result of an increment. */
   readonly counter?: CounterResult | undefined;
   /**
    * For CONDITION_FAILED: reports which replicas were read to check the condition, and with what consistency guarantee.

@@ -7,6 +7,7 @@ import type { CoordinatorContext } from './requests/coordinator-context.js';
 import type { Coordinator } from './requests/coordinator.js';
 import { ForwardCall } from './requests/forward-call.js';
 import { IdempotentWriteQueue } from './requests/idempotent-write-queue.js';
+import { canForwardTo } from './requests/increment-support.js';
 import { KeyReservations } from './requests/key-reservations.js';
 import type { PendingRequest } from './requests/pending-request.js';
 import { readFromWrite } from './requests/read-from-write.js';
@@ -87,9 +88,11 @@ export class RequestRouter {
     else this.deps.coordinator.mutate(pending);
   }
 
-  #isFirst({ replicas }: PendingRequest): boolean {
-    const { self, links } = this.deps.context;
-    return replicas.find((id) => id === self.node || links.coordinates(id)) === self.node;
+  #isFirst({ replicas, request }: PendingRequest): boolean {
+    const { context } = this.deps;
+    const { self, links } = context;
+    const isUsable = (id: string): boolean => links.coordinates(id) && canForwardTo(context, id, request);
+    return replicas.find((id) => id === self.node || isUsable(id)) === self.node;
   }
 
   #coordinateWrite(pending: PendingRequest<MutateRequest>): void {

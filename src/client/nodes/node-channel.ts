@@ -67,6 +67,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   coordinatesScans = false;
   supportsIncrements = false;
   supportsTransactions = false;
+  supportsComputedWrites = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
   isBypassed = false;
   /** The state reported in the last `connection` event. */
@@ -242,6 +243,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.coordinatesScans = supportsFeature('rangeReads', hello.wireVersion ?? 0);
     // A back end without a wire version runs in this process, and applies operations with this release's code.
     this.supportsTransactions = supportsFeature('transactions', hello.wireVersion ?? Infinity);
+    this.supportsComputedWrites = supportsFeature('computedWrites', hello.wireVersion ?? Infinity);
     this.supportsIncrements = supportsFeature('increments', hello.wireVersion ?? Infinity);
     this.#open = true;
     this.#failures = 0;

@@ -1,8 +1,8 @@
 import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
-import { transactionsUnsupported } from '../../core/refusals.js';
-import { makeOperation, type Operation } from '../../core/register/operation.js';
+import { computedWritesUnsupported, transactionsUnsupported } from '../../core/refusals.js';
+import { hasComputedWrite, makeOperation, type Operation } from '../../core/register/operation.js';
 import type { ErrorReply, Reply, Request } from '../../core/request.js';
 import { slotKey } from '../../core/transaction/slot.js';
 import { formatTransactionHandle } from '../../core/transaction/transaction-handle.js';
@@ -64,11 +64,11 @@ export class TransactionCall extends Call {
   }
 
   override isSupportedBy(channel: AttemptChannel): boolean {
-    return channel.supportsTransactions;
+    return hasComputedWrite(this.asked.transaction) ? channel.supportsComputedWrites : channel.supportsTransactions;
   }
 
   override unsupported(): ErrorReply {
-    return transactionsUnsupported();
+    return hasComputedWrite(this.asked.transaction) ? computedWritesUnsupported() : transactionsUnsupported();
   }
 
   override failedKey(reply: ErrorReply): string | undefined {

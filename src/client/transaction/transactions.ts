@@ -9,7 +9,7 @@ import type { MutateReply, PageReply, Reply, ValueReply } from '../../core/reque
 import { SLOT_COUNT, slotKey } from '../../core/transaction/slot.js';
 import { parseTransactionHandle } from '../../core/transaction/transaction-handle.js';
 import { transactionProblem } from '../../core/transaction-limits.js';
-import { snapshotIn } from '../../core/transaction/transaction-replies.js';
+import { snapshotIn, sumsByKey } from '../../core/transaction/transaction-replies.js';
 import { transactionOf, type TransactionAction, type TransactionItem } from '../../core/register/transaction.js';
 import type { Random } from '../../ports/random.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
@@ -58,8 +58,9 @@ export class Transactions {
       items.filter(({ write }) => write !== null).map(({ key }) => key),
     );
     try {
-      const { receipt, serverMicros } = (await this.#send(request, options)) as MutateReply;
-      return { receipt: toReceipt(receipt, undefined, serverMicros) };
+      const reply = (await this.#send(request, options)) as MutateReply;
+      const counters = sumsByKey(request.transaction, reply);
+      return { receipt: toReceipt(reply.receipt, undefined, reply.serverMicros), ...(counters && { counters }) };
     } catch (error) {
       throw error instanceof FulcrumError ? withDeletionHint(error, items) : error;
     } finally {
@@ -147,6 +148,7 @@ export class Transactions {
 /** A read of a deleted key returns the version of the deletion, which no check matches. */
 function withDeletionHint(error: FulcrumError, items: readonly TransactionItem[]): FulcrumError {
   const expect = items.find(({ key }) => key === error.key)?.expect ?? 'absent';
+  if (error.incrementFailure !== undefined) return error;
   if (expect === 'absent' || formatVersion(expect) !== error.receipt?.version) return error;
   const hint = 'The checked version is that of a deletion: check for "absent", or pass the whole result of the read';
   return new FulcrumError({ ...error.toJSON(), message: `${error.message}. ${hint}` });

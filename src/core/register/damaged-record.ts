@@ -22,7 +22,7 @@ export function headerOf({ promised, accepted, state, maxOpTime }: ReplicaRecord
 /**
  * Replays a logged owner write on a damaged record (rule 28b). The replica acknowledged that write, so its ballot must
  * advance although the new state cannot be computed. No condition depends on the lost content: the write was not a
- * duplicate, and increments are not logged as operations.
+ * duplicate, and increments, also those of locks, are not logged as operations.
  */
 export function replayOnDamaged(
   record: ReplicaRecord,

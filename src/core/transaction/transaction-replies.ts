@@ -1,8 +1,8 @@
 /** The replies to transactions and to their steps. They reuse the reply kinds of single keys and scans. */
 import type { ReceiptShape } from '../receipt.js';
-import type { Found } from '../refusals.js';
+import { counterError, type Found } from '../refusals.js';
 import { NO_BALLOT } from '../register/ballot.js';
-import type { CounterFailure } from '../register/counter.js';
+import { isAddition, type CounterFailure } from '../register/counter.js';
 import { NO_VERSION } from '../register/version.js';
 import type { ErrorReply, MutateReply, PageReply, Reply, ValueReply } from '../request.js';
 import type { Transaction } from '../register/transaction.js';
@@ -29,7 +29,13 @@ export function isMismatch(reply: Reply): reply is ErrorReply & Found {
 /** Adds the sums of a commit's increments. `locks` are the replies to its locks, in key order. */
 export function withSums(reply: MutateReply, locks: readonly Pick<MutateReply, 'counter'>[]): MutateReply {
   const sums = locks.map(({ counter }) => counter).filter((counter) => typeof counter === 'number');
-  return { ...reply, ...(sums.length > 0 && { sums }) };
+  return sums.length === 0 ? reply : { ...reply, sums };
+}
+
+/** Returns the new value of each incremented key, if the reply has them. */
+export function sumsByKey({ items }: Transaction, { sums }: MutateReply): Record<string, number> | undefined {
+  if (sums === undefined) return undefined;
+  return Object.fromEntries(items.filter(({ write }) => isAddition(write)).map(({ key }, at) => [key, sums[at]!]));
 }
 
 /**
@@ -50,17 +56,20 @@ export function checkFailed(
       : 'has another version';
   const cause =
     failed === undefined
-      ? 'a check failed in an earlier attempt, or the transaction was resolved as not applied'
+      ? 'a check or an increment failed in an earlier attempt, or the transaction was resolved as not applied'
       : `a check failed: the key ${JSON.stringify(failed.key)} ${state}`;
   const message = `${cause}. Nothing was changed`;
   const error = { code: 'CONDITION_FAILED', message, definite: true, retryable: false } as const;
   if (failed === undefined) return { ...found, version: undefined, existed: undefined, kind: 'error', error };
-  return { ...found, kind: 'error', error: { ...error, incrementFailure }, counter: item };
+  const reply = { ...found, kind: 'error', error, failedItem: item } as const;
+  if (incrementFailure === undefined || !isAddition(failed.write)) return reply;
+  const refusal = `the transaction failed at the key ${JSON.stringify(failed.key)}: ${counterError(incrementFailure).message}`;
+  return { ...reply, error: { ...error, message: refusal }, counter: incrementFailure };
 }
 
-/** Returns the key whose check failed, if the reply names one. */
-export function failedKeyOf({ items }: Transaction, { counter }: ErrorReply): string | undefined {
-  return typeof counter === 'number' ? items[counter]?.key : undefined;
+/** Returns the key whose check or increment failed, if the reply names one. */
+export function failedKeyOf({ items }: Transaction, { failedItem }: ErrorReply): string | undefined {
+  return failedItem === undefined ? undefined : items[failedItem]?.key;
 }
 
 interface SnapshotReply {

@@ -13,7 +13,7 @@ import {
   type OwnerWriteMessage,
   type OwnerTerms,
 } from '../../core/register/owner-path.js';
-import { readsState, type Operation } from '../../core/register/operation.js';
+import { hasComputedWrite, readsState, type Operation } from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { isRecentBallot } from '../../core/register/write-order.js';
 import type { OwnerWriteCodec, OwnerWrites, PackedOwnerWrites } from '../../ports/codecs.js';
@@ -200,9 +200,9 @@ export class OwnerPath {
   }
 }
 
-/** An increment is logged as the resulting record, so that an older release can replay the log (rule 26c). */
+/** An operation that an older release could not replay is logged as the resulting record (rule 26c). */
 function isLoggedInFrame({ mutation }: Operation): boolean {
-  return mutation.kind !== 'increment';
+  return mutation.kind !== 'increment' && !hasComputedWrite(mutation);
 }
 
 /** Whether the message has already been applied. The network may deliver a frame twice. */

@@ -6,7 +6,7 @@ import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
-import { canForwardTo } from './increment-support.js';
+import { canForwardTo, unsupportedReply } from './increment-support.js';
 import { isTentative, isTransactional } from '../../core/register/operation.js';
 
 export class ForwardCall implements ReplySink, Ticking {
@@ -37,7 +37,7 @@ export class ForwardCall implements ReplySink, Ticking {
       this.#isLastResort = !links.coordinates(target);
       calls.begins(this);
       links.forward(target, links.supports(target, 'reservations') ? request : withoutReservation(request), this, 0);
-    } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(refusals.incrementUnsupported());
+    } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(unsupportedReply(request));
     else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: replicas }));
   }
 

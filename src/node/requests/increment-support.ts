@@ -1,11 +1,27 @@
 /** Keeps increments and their results away from nodes and clients that must not get them (docs/protocol.md rule 26). */
+import { computedWritesUnsupported, incrementUnsupported } from '../../core/refusals.js';
+import { hasComputedWrite } from '../../core/register/operation.js';
 import { isIncrement, isTransaction, type Reply, type Request } from '../../core/request.js';
+import type { WireFeature } from '../../core/wire-version.js';
 import type { CoordinatorContext } from './coordinator-context.js';
 import type { PendingRequest } from './pending-request.js';
 
+/** Returns the feature that a node needs to compute the request's writes, if there is one. */
+export function featureToCompute(request: Request): WireFeature | undefined {
+  if (request.kind !== 'mutate') return undefined;
+  if (isIncrement(request)) return 'increments';
+  return hasComputedWrite(request.operation.mutation) ? 'computedWrites' : undefined;
+}
+
 /** Whether the peer can decode the request. */
 export function canForwardTo({ links }: CoordinatorContext, peer: string, request: Request): boolean {
-  return !isIncrement(request) || links.supports(peer, 'increments');
+  const feature = featureToCompute(request);
+  return feature === undefined || links.supports(peer, feature);
+}
+
+/** Returns the refusal of a request that no reachable replica can decode. */
+export function unsupportedReply(request: Request): Reply {
+  return isIncrement(request) ? incrementUnsupported() : computedWritesUnsupported();
 }
 
 /**

@@ -15,11 +15,13 @@ import {
 import { isLookUp, isStep, readsState } from '../../core/register/operation.js';
 import { skewEvidenceOf } from '../../core/register/register.js';
 import type { ReceiptShape } from '../../core/receipt.js';
-import { isIncrement, withCounter, type MutateRequest, type Reply } from '../../core/request.js';
+import { withCounter, type MutateRequest, type Reply } from '../../core/request.js';
 import type { OwnerWrites } from '../../ports/codecs.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
 import { MutationCall } from './mutation-call.js';
+import type { WireFeature } from '../../core/wire-version.js';
+import { canForwardTo, featureToCompute } from './increment-support.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
 import { bitOf, RequestBatch, type Row } from './request-batch.js';
@@ -52,7 +54,8 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const { replica, self, timed, uncommitted, retention } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
     const { operation, above, name } = request;
-    if (isIncrement(request) && !this.#canFollowIncrements(replicas)) return false;
+    const feature = featureToCompute(request);
+    if (feature !== undefined && !this.#allSupport(replicas, feature)) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime, retention };
     const write = replica.ownerPath.own(key, terms, this.#context);
@@ -94,10 +97,20 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     return true;
   }
 
-  /** An older replica cannot compute an increment. The slow path sends it the resulting state instead (rule 26c). */
-  #canFollowIncrements(replicas: readonly string[]): boolean {
+  /** An older replica cannot compute the write. The slow path sends it the resulting state instead (rule 26c). */
+  #allSupport(replicas: readonly string[], feature: WireFeature): boolean {
     const { links } = this.context;
-    return replicas.every((id) => !links.isUp(id) || links.supports(id, 'increments'));
+    return replicas.every((id) => !links.isUp(id) || links.supports(id, feature));
+  }
+
+  /** An older replica may have connected since the batch took its writes. */
+  protected override canSend(peer: string, rows: readonly OwnerRow[]): boolean {
+    const { context } = this;
+    if (!super.canSend(peer, rows)) return false;
+    return (
+      context.links.supports(peer, 'computedWrites') ||
+      rows.every(({ pending }) => canForwardTo(context, peer, pending.request))
+    );
   }
 
   retry(key: string): void {

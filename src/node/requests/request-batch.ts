@@ -137,12 +137,16 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     const forAll: string[] = [];
     for (const [peer, rows] of asked) {
       this.#asked.set(peer, rows);
-      if (!isCurrent || !links.canSend(peer)) this.#lose(peer, rows);
+      if (!isCurrent || !this.canSend(peer, rows)) this.#lose(peer, rows);
       else if (rows.length === this.rows.length) forAll.push(peer);
       else links.ask([peer], frameOf(rows), this);
     }
     if (forAll.length > 0) links.ask(forAll, frameOf(this.rows), this);
     this.decide();
+  }
+
+  protected canSend(peer: string, _rows: readonly R[]): boolean {
+    return this.context.links.canSend(peer);
   }
 
   /** Groups requests by the peers that replicate their keys. */

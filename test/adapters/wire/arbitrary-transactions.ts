@@ -1,5 +1,6 @@
-/** Generators of what wire version 12 added: transactions, their steps, intents and slots. */
-import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
+/** Generators of transactions, their steps, intents and slots. */
+import { makeIncrement } from '../../../src/core/register/counter.js';
+import { KEEP_EXPIRY, makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import type { State } from '../../../src/core/register/state.js';
 import type { MutateRequest } from '../../../src/core/request.js';
 import type { Intent, Lock, Release } from '../../../src/core/register/intent.js';
@@ -16,7 +17,16 @@ const value = {
   encoding: fc.constantFrom('bytes' as const, 'msgpack' as const),
 };
 const DELETION = { value: null, encoding: 'bytes' } as const;
-const itemWrites = fc.oneof(fc.constantFrom(null, { ...DELETION, ttlMs: 0 }), fc.record({ ...value, ttlMs: fc.nat() }));
+const integers = fc.maxSafeInteger();
+const additions = fc
+  .tuple(integers, integers, integers)
+  .map(([by, a, b]) => ({ kind: 'increment', by, min: Math.min(a, b), max: Math.max(a, b) }) as const);
+const kept = fc.constant(KEEP_EXPIRY);
+const itemWrites = fc.oneof(
+  fc.constantFrom(null, { ...DELETION, ttlMs: 0 }),
+  fc.record({ ...value, ttlMs: fc.oneof(fc.nat(), kept) }),
+  fc.tuple(additions, fc.nat()).map(([addition, ttlMs]) => makeIncrement(addition.by, addition, ttlMs)),
+);
 const write = fc.oneof(fc.constantFrom(null, { ...DELETION, expiresAt: 0 }), fc.record({ ...value, expiresAt: times }));
 const id = { time: times, incarnation: incarnations };
 const attempt = fc.record({ ...id, slot: fc.nat(SLOT_COUNT - 1), generation: fc.nat() });
@@ -42,7 +52,11 @@ const locks = fc.record<Lock>({
   kind: fc.constant('lock'),
   attempt,
   holdMs,
-  write,
+  write: fc.oneof(
+    write,
+    fc.record({ ...value, expiresAt: kept }),
+    fc.tuple(additions, times).map(([addition, expiresAt]) => ({ ...addition, expiresAt })),
+  ),
   waits: fc.boolean(),
   expect: checks,
 });

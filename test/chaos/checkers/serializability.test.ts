@@ -17,6 +17,8 @@ const OK = withGuarantee('linearizable');
 const UNKNOWN: Fields = { type: 'unknown', code: 'OUTCOME_UNKNOWN' };
 const REPLAY: Fields = { receipt: { guarantee: 'quorum', replayed: true } };
 const FAILED: Fields = { ...OK, type: 'fail', code: 'CONDITION_FAILED', failedKey: 'k' };
+const REFUSED: Fields = { ...FAILED, outOfBounds: true };
+const KEEPING: Fields = { items: [{ key: 'k', value: '3', keepExpiry: true }] };
 const NAMED: Fields = { op: 'order', named: true };
 const RETRIED: Fields = { ...NAMED, retried: true };
 
@@ -45,6 +47,17 @@ function snapshot(at: number, text: string): HistoryEvent[] {
   );
 }
 
+/** Adds 2 to k, with a maximum of 5. */
+function add(at: number, result: number | Fields, asked: Fields = {}, expect?: string): HistoryEvent[] {
+  const item = { key: 'k', by: 2, max: 5, expect };
+  const end = typeof result === 'number' ? { ...OK, items: [{ ...item, value: `(${result})` }] } : result;
+  return commit(at, 'k', end, { items: [item], ...asked });
+}
+
+function finalRead(at: number, value: string, version: string): HistoryEvent[] {
+  return call('final', at, at + 1, 'get', { final: true }, { ...OK, value, version });
+}
+
 function resolve(at: number, applied: boolean): HistoryEvent[] {
   return call(`c${at}`, at, at + 9, 'resolve', { key: '', op: 'order' }, { ...REPLAY, applied });
 }
@@ -56,6 +69,17 @@ const checked = (calls: HistoryEvent[][], budget?: number): ReturnType<typeof ch
   check(parseHistory(serializeHistory([...START, ...calls].flat())), { budget });
 
 const VALID = {
+  'concurrent increments up to their bound': [add(20, REFUSED), add(21, 5), add(22, 3), finalRead(40, '5', 'v3')],
+  'an increment and its replay': [add(20, 3, NAMED), add(30, REPLAY, NAMED), snapshot(40, 'k=3@v2')],
+  'increments that report no sums': [add(20, OK), add(30, OK), finalRead(40, '5', 'v3')],
+  'a sum that an unknown increment explains': [add(20, UNKNOWN), add(30, 5)],
+  'a failed check of an incremented key': [add(20, FAILED, {}, 'absent')],
+  'an expiry that is kept from a write that began later': [
+    commit(20, 'k', OK, KEEPING),
+    commit(21, 'k', OK, { items: [{ key: 'k', value: '2', ttlMs: 25 }] }),
+    snapshot(40, 'k=3@v3'),
+    snapshot(50, 'k=-'),
+  ],
   'snapshots on both sides of a concurrent commit': [commit(20, WRITE), snapshot(21, NEW), snapshot(22, OLD)],
   'a value that returns with a new version': [
     put('p', 20, 21, '2', 'v2'),
@@ -99,6 +123,14 @@ const VALID = {
 };
 
 const INVALID = {
+  'two increments with one sum': [add(20, 3), add(21, 3)],
+  'a lost increment without a sum': [add(20, OK), add(30, OK), finalRead(40, '3', 'v3')],
+  'an increment that a replay adds again': [add(20, UNKNOWN, NAMED), add(30, REPLAY, NAMED), snapshot(40, 'k=5@v3')],
+  'a wrong sum that arrives after a replay': [add(20, REPLAY, NAMED), add(21, 4, NAMED)],
+  'increments beyond their bound': [add(20, OK), add(30, OK), add(40, OK)],
+  'an increment refused within its bounds': [add(20, REFUSED)],
+  'an increment refused although its check fails': [add(20, 3), add(30, 5), add(40, REFUSED, {}, 'v1')],
+  'a kept expiry that no write has set': [commit(20, 'k', OK, KEEPING), snapshot(30, 'k=-')],
   'a fractured read': [commit(20, WRITE), snapshot(21, 'j=2@v2 k=1@v1')],
   'a fractured read by two calls': [commit(20, WRITE, UNKNOWN), snapshot(30, 'j=2@v2'), get('p', 40, 41, '1', 'v1')],
   'a fractured read beside an unanswered put': [
@@ -190,6 +222,7 @@ test('malformed transactions are refused', (t) => {
   refuses({ items: [{}] }, /"items\[0\].key" is missing/);
   refuses({ items: [{ key: 'k', value: 1 }] }, /"items\[0\].value" must be a string or null/);
   refuses({ items: itemsOf('k=1 k=2') }, /lists a key twice/);
+  refuses({ items: [{ key: 'k', min: 0 }] }, /need "by"/);
   refuses({ kind: 'put' }, /only a commit or a snapshot/);
   refuses({ kind: 'snapshot', type: 'ok', items: [{ key: 'k' }] }, /"items\[0\].value" is missing/);
 });

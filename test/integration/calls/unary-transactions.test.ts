@@ -69,6 +69,36 @@ test.serial('a commit that is retried on other nodes applies once, by id or by n
   t.deepEqual(await valuesOf('late'), [undefined]);
 });
 
+test.serial('Commit increments and keeps an expiry, and a refused increment names its key and reason', async (t) => {
+  await db.put('hold', 'old', { ttlMs: 600_000 });
+  const { expiresAtMs } = await db.get('hold');
+  const items = [
+    { key: 'sold', increment: {}, ttlMs: 600_000 },
+    { key: 'left', increment: { by: -2, min: -2 } },
+    { ...put('hold', 'new'), keepExpiry: true },
+  ];
+  const counters = async (node: number) =>
+    (await call<{ counters: unknown }>('Commit', { items, operationName: 'sale' }, node)).counters;
+  t.deepEqual(await counters(0), [
+    { key: 'left', value: -2 },
+    { key: 'sold', value: 1 },
+  ]);
+  t.deepEqual(await counters(1), []);
+  for (const [item, code, reason] of [
+    [items[1]!, 'CONDITION_FAILED', 'below-min'],
+    [{ key: 'hold', increment: {} }, 'INVALID_ARGUMENT', 'not-integer'],
+  ] as const)
+    for (const node of [0, 1, 2]) {
+      const error: ServiceError = await t.throwsAsync(
+        call('Commit', { items: [items[0], item], operationName: reason }, node),
+      );
+      t.like(error.metadata.getMap(), { 'fulcrum-code': code, 'fulcrum-key': item.key, 'fulcrum-increment': reason });
+    }
+  const [hold, sold] = await db.snapshot(['hold', 'sold']);
+  t.like([hold, sold], [{ value: 'new', expiresAtMs }, { value: 1 }]);
+  t.not(sold?.expiresAtMs, undefined);
+});
+
 test.serial('invalid requests are refused with the reason, and write nothing', async (t) => {
   const { operationId } = await call<Committed>('Put', put('single', 1));
   const withItem = (item: object) => ({ items: [put('valid', 1), item] });
@@ -78,6 +108,12 @@ test.serial('invalid requests are refused with the reason, and write nothing', a
     ['Commit', withItem({ key: 'k', ifVersion: '' }), /not a version/],
     ['Commit', withItem({ ...put('k', 1), value: Buffer.from('{') }), /"k".*JSON/],
     ['Commit', { items: ['k', 'valid'].map((key) => ({ key, value: Buffer.alloc(600_000) })) }, /bytes together/],
+    ['Commit', withItem({ key: 'k', increment: { min: 1, max: 0 } }), /"k".*must not exceed max/],
+    ['Commit', withItem({ key: 'k', increment: { by: 2 ** 60 } }), /"k".*by must be/],
+    ['Commit', withItem({ key: 'k', increment: {}, ttlMs: 2 ** 60 }), /100 years/],
+    ['Commit', withItem({ key: 'k', increment: {}, keepExpiry: true }), /keep_expiry needs a value/],
+    ['Commit', withItem({ ...put('k', 1), increment: {} }), /contradicts/],
+    ['Commit', withItem({ ...put('k', 1), keepExpiry: true, ttlMs: 1 }), /contradict/],
     ['Commit', withItem(put('valid', 2)), /repeated/],
     ['Commit', withItem(put('\0users', 2)), /reserved/],
     ['Snapshot', { keys: Array.from({ length: 101 }, (_, at) => `k${at}`) }, /1 to 100 keys/],
@@ -141,5 +177,8 @@ test.serial('a transaction needs a permission for each of its keys', async (t) =
   await denied(reader.atomic().check('price/1', 'absent').commit({ opId: 'next' }), /no write permission/);
   await denied(reader.resolveTransaction('next'), /no write permission/);
   t.is(codeOf(await t.throwsAsync(call('Commit', { items: [put('price/1', 0)] }))), 'PERMISSION_DENIED');
+  nodes[0]!.authenticate(adaToken);
+  for (const key of ['cart/1', 'price/1'])
+    t.is(codeOf(await t.throwsAsync(call('Commit', { items: [{ key, increment: {} }] }))), 'PERMISSION_DENIED');
   t.deepEqual(await valuesOf('cart/1', 'price/1'), [1, undefined]);
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { Grants } from '../../../src/core/permissions.js';
-import { makeIncrement } from '../../../src/core/register/counter.js';
-import { LOOK_UP, makeOperation, type Mutation } from '../../../src/core/register/operation.js';
+import { isAddition, makeIncrement } from '../../../src/core/register/counter.js';
+import { KEEP_EXPIRY, LOOK_UP, makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import { TRANSACTION_ACTIONS, transactionOf } from '../../../src/core/register/transaction.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import type { Reply, Request } from '../../../src/core/request.js';
@@ -86,14 +86,14 @@ test('a write needs write permission with any flags, and an increment needs read
       }
 });
 
-test('an item of a transaction needs write permission if it writes, and read permission if it is read', (t) => {
+test('an item of a transaction needs write permission if it writes, and read permission if it is read or incremented', (t) => {
   for (const action of TRANSACTION_ACTIONS.filter((one) => one !== 'resolve'))
     for (const expect of EXPECTATIONS)
-      for (const change of [null, VALUE, { ...VALUE, value: null }])
+      for (const change of [null, VALUE, { ...VALUE, value: null }, { ...VALUE, ttlMs: KEEP_EXPIRY }, makeIncrement(1)])
         for (const name of NAMES) {
           const request = write(transactionOf(action, [{ key: KEY, expect, write: change }]), name);
           const forCheck = name === null ? READERS : BOTH;
-          const forWrite = action === 'snapshot' ? BOTH : WRITERS;
+          const forWrite = action === 'snapshot' || isAddition(change) ? BOTH : WRITERS;
           t.deepEqual(allowed(request), change === null ? forCheck : forWrite, JSON.stringify(request));
         }
 });
@@ -120,7 +120,7 @@ test("a replayed increment's result reaches only users who may read the key", (t
 
 test('a writer without read permission still learns which check of its transaction failed', (t) => {
   const error = { code: 'CONDITION_FAILED', message: '', definite: true, retryable: false } as const;
-  const inner = Object.assign(new FakeKv(), { override: { kind: 'error', error, counter: 0 } });
+  const inner = Object.assign(new FakeKv(), { override: { kind: 'error', error, failedItem: 0 } });
   const commit = transactionOf('commit', [{ key: KEY, expect: 'absent', write: VALUE }]);
-  t.like(replyTo('writer', write(commit), inner), { counter: 0 });
+  t.like(replyTo('writer', write(commit), inner), { failedItem: 0 });
 });

@@ -10,6 +10,7 @@ import { entriesIn, type LogEntry } from '../../../src/core/log/entry.js';
 import { PayloadReader } from '../../../src/core/log/payload.js';
 import { NO_BALLOT, sameBallot, type Ballot } from '../../../src/core/register/ballot.js';
 import { isDamaged } from '../../../src/core/register/damaged-record.js';
+import { hasComputedWrite } from '../../../src/core/register/operation.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { readBatch, type LoggedBatch } from '../../../src/node/log/batch-codec.js';
@@ -37,7 +38,16 @@ import type { Host, Scheduler } from './scheduler.js';
 import { SimRecords, type DiskSpeed } from './sim-records.js';
 
 /** Derives record changes from the replication messages that the write-ahead log stores verbatim. */
-const FRAMES = replayOf(replicationCodec);
+const FRAMES = replayOf({
+  ...replicationCodec,
+  unpack(bytes) {
+    const frame = replicationCodec.unpack(bytes);
+    for (const { key, operation } of frame.messages)
+      if (operation.mutation.kind === 'increment' || hasComputedWrite(operation.mutation))
+        throw new Violation('an older release can replay the WAL', `a write of ${key} is logged as an operation`);
+    return frame;
+  },
+});
 
 const FLOOR_NAME = floorEntry(NO_BALLOT).name;
 

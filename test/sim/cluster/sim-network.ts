@@ -33,8 +33,10 @@ export interface NetworkOptions {
   byKey: boolean;
   /** The wire version that links report, which selects the repair and rebalance messages. Default: the newest. */
   wireVersion?: number;
-  /** Nodes whose links report wire version 10. */
+  /** Nodes whose links report `olderWireVersion`. */
   olderNodes?: readonly string[];
+  /** Default: 10. */
+  olderWireVersion?: number;
 }
 
 /** Transforms frames in transit: either passes them through, or encodes and decodes them. */
@@ -131,7 +133,7 @@ export class SimNetwork {
 
   #wireVersion(node: string, peer: string): number {
     const { olderNodes, wireVersion = WIRE_VERSION_MAX } = this.options;
-    return olderNodes?.some((id) => id === node || id === peer) ? 10 : wireVersion;
+    return olderNodes?.some((id) => id === node || id === peer) ? (this.options.olderWireVersion ?? 10) : wireVersion;
   }
 
   /** Removes a dead process. Connected peers see the link close, unless that direction is blocked. */

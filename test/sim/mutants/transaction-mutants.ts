@@ -1,7 +1,9 @@
 /** Planted bugs in transactions (docs/protocol.md rules T1 to T12), each with the scenario that must catch it. */
+import { COMPUTED_WRITE_MUTANTS } from './computed-write-mutants.js';
 import type { Mutant } from './mutant.js';
 
 export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string })[] = [
+  ...COMPUTED_WRITE_MUTANTS,
   {
     name: 'an absent key checked without a lock',
     scenario: 'S1',

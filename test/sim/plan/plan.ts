@@ -114,7 +114,12 @@ export interface Plan {
   /** Runs scans alongside the workload. */
   readonly scan?: ScanPlan | undefined;
   /** Makes the clients run transactions on these keys, using this many slots. */
-  readonly transactions?: { readonly keys: readonly string[]; readonly slots: number };
+  readonly transactions?: {
+    readonly keys: readonly string[];
+    readonly slots: number;
+    /** If set, writes also increment and keep expiries, and these keys hold integers. */
+    readonly counters?: readonly string[] | undefined;
+  };
   readonly clients: readonly { readonly name: string; readonly operations: number }[];
   readonly workload: Workload;
   readonly scheduler: { readonly kind: 'timing' } | { readonly kind: 'micro-step'; readonly hurry: number };

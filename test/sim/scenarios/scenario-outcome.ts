@@ -13,7 +13,7 @@ export function describeOutcome(reply: Reply, request?: Request): string {
       return `${text(reply.value)} ${reply.receipt.guarantee}`;
     case 'mutated': {
       const { guarantee, replayed, superseded } = reply.receipt;
-      return `${reply.counter ?? 'ok'} ${guarantee}${replayed ? ' replayed' : ''}${superseded ? ' superseded' : ''}`;
+      return `${reply.counter ?? reply.sums?.join(' ') ?? 'ok'} ${guarantee}${replayed ? ' replayed' : ''}${superseded ? ' superseded' : ''}`;
     }
     case 'error':
       return `${reply.error.code}${reply.error.definite ? '' : ' (unknown)'}`;

@@ -3,6 +3,7 @@
  *
  *     a: atomic x=1 y=absent via n3     write x and delete y, in a slot whose primary is n3
  *     a: atomic x?z y?absent via n3     check that x has the version of `z`, and that y has no value
+ *     a: atomic x+5 y-1 min 0 via n3    increment both keys; the outcome begins with their sums
  *     ... slot n3,n4,n5                 use a slot whose replicas begin with these nodes
  *     a: try x=1 op-id one via n3       commit as `client.transaction` does
  *     r: resolve op-id one via n3       look up the outcome of a transaction
@@ -14,6 +15,7 @@
  *     locked => x y                     check which keys have an intent on any running member
  *     marked n3 => x y                  check the keys in the backup mark of the slot of n3
  */
+import { makeIncrement } from '../../../src/core/register/counter.js';
 import type { Expectation, Mutation } from '../../../src/core/register/operation.js';
 import type { Ring } from '../../../src/core/ring.js';
 import type { Intent } from '../../../src/core/register/intent.js';
@@ -69,11 +71,13 @@ export class ScenarioTransactions {
   }
 
   #items(words: readonly string[]): TransactionItem[] {
-    return words.flatMap((word) => {
-      const [, name, check, text] = /^([xy])(?:\?(\w+))?(?:=(\w+))?$/.exec(word) ?? [];
+    return words.flatMap((word): TransactionItem[] => {
+      const [, name, check, text, by] = /^([xy])(?:\?(\w+))?(?:=(\w+)|([+-]\d+))?$/.exec(word) ?? [];
       if (name === undefined) return [];
       const value = text === undefined || text === 'absent' ? null : Buffer.from(text);
-      const write = text === undefined ? null : ({ value, encoding: 'bytes', ttlMs: 0 } as const);
+      const put = text === undefined ? null : ({ value, encoding: 'bytes', ttlMs: 0 } as const);
+      const min = Number(after('min', words) ?? -Infinity);
+      const write = by === undefined ? put : makeIncrement(Number(by), { min });
       return [{ key: this.keys.of(name), expect: this.expectation(check), write }];
     });
   }

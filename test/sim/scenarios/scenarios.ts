@@ -1,5 +1,6 @@
 /** All scripted protocol scenarios. Each fails if the code stops enforcing the docs/protocol.md rule that it covers. */
 import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
+import { COMPUTED_WRITE_SCENARIOS } from './computed-write-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
 import { FIRST_WRITE_SCENARIOS } from './first-write-scenarios.js';
 import { DAMAGE_SCENARIOS } from './damage-scenarios.js';
@@ -296,6 +297,7 @@ export const SINGLE_KEY_SCENARIOS: readonly DirectedScenario[] = [
 
 export const TRANSACTION_SCENARIOS: readonly DirectedScenario[] = [
   ...COMMIT_SCENARIOS,
+  ...COMPUTED_WRITE_SCENARIOS,
   ...ISOLATION_SCENARIOS,
   ...INTENT_SCENARIOS,
 ];

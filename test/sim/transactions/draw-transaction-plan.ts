@@ -8,10 +8,15 @@ export function withTransactions(plan: Plan): Plan {
   const hasFiveReplicas = plan.nodes.length === 5 && plan.initialMembers === undefined && random.chance(0.4);
   const { delayMs, drop, duplicate, lostWithLink, ordered, byKey } = plan.network;
   const isInSync = random.chance(0.6);
+  const counterCount = new Prng(plan.seed, 'counters').below(3);
   return {
     ...plan,
     keys,
-    transactions: { keys, slots: random.pick([1, 2, 8]) },
+    transactions: {
+      keys,
+      slots: random.pick([1, 2, 8]),
+      counters: counterCount === 0 ? undefined : keys.slice(-counterCount),
+    },
     replicas: hasFiveReplicas ? 5 : plan.replicas,
     policy: random.chance(0.5) ? 'PC/EC' : plan.policy,
     scan: undefined,

@@ -22,7 +22,8 @@ for (const [faults, flag, draw] of [
   });
 
 test('a lock whose check fails leaves the owner path when that path has no majority', (t) => {
-  t.is(runPlan(withTransactions(drawPlan(913_300_116))).violation, undefined);
+  const plan = withTransactions(drawPlan(913_300_116));
+  t.is(runPlan({ ...plan, transactions: { ...plan.transactions!, counters: undefined } }).violation, undefined);
 });
 
 function step(start: number, end: number, fields: Partial<Step>): Step {
@@ -43,4 +44,19 @@ test('the search rejects fractured reads, stale reads, write skew and false conf
       step(1, 3, { reads: { b: null }, writes: { a: '2' } }),
     ),
   );
+});
+
+test('the search rejects wrong sums, lost increments, false refusals and lost expiries', (t) => {
+  const holds = (...steps: Step[]) => hasSerialOrder([step(0, 1, { writes: { a: '1 expires' } }), ...steps], ['a']);
+  const add = (result?: number | string) =>
+    step(2, 3, { updates: { a: { kind: 'increment', by: 2, max: 5, hasTtl: false, result } } });
+  const keep = step(2, 3, { updates: { a: { kind: 'keepExpiry', content: 'new' } } });
+  const read = (a: string) => step(4, 5, { reads: { a } });
+  t.true(holds(add('above-max'), add(5), add(), read('5 expires')));
+  t.true(holds(add('not-integer'), keep, read('new expires')));
+  t.false(holds(add(3), add(3)));
+  t.false(holds(add(), add(), read('3 expires')));
+  t.false(holds(add(), add(), add()));
+  t.false(holds(add('above-max')));
+  t.false(holds(keep, read('new')));
 });

@@ -1,4 +1,5 @@
 /** Searches for an order of operations that respects real time and explains every result. Values must be unique. */
+import { valueAfter, type Update } from './modelled-values.js';
 
 /** Maps keys to values. Null means no value. */
 export type Values = Readonly<Record<string, string | null>>;
@@ -15,6 +16,7 @@ export interface Step {
   /** The values that the step found not to be current. */
   readonly rejects: Values;
   readonly writes: Values;
+  readonly updates?: Readonly<Record<string, Update>>;
 }
 
 const STATES_MAX = 300_000;
@@ -30,10 +32,10 @@ export function hasSerialOrder(history: readonly Step[], keys: readonly string[]
     visited.add(name);
     const ready = left.filter((step) => step.start < left[0]!.end && fits(step, state));
     // A read that fits cannot make a later step impossible.
-    const read = ready.find(({ writes }) => Object.keys(writes).length === 0);
+    const read = ready.find((step) => Object.keys(writesOf(step, state)).length === 0);
     return (read === undefined ? ready : [read]).some((step) => {
       const rest = left.filter((other) => other !== step);
-      return !overwritesNeeded(step, state, rest) && search(rest, { ...state, ...step.writes });
+      return !overwritesNeeded(step, state, rest) && search(rest, { ...state, ...writesOf(step, state) });
     });
   };
   return (
@@ -41,13 +43,20 @@ export function hasSerialOrder(history: readonly Step[], keys: readonly string[]
   );
 }
 
-function fits({ reads, rejects }: Step, state: Values): boolean {
+/** The step must fit the state. A refused increment writes nothing. */
+function writesOf({ writes, updates = {} }: Step, state: Values): Values {
+  const updated = Object.entries(updates).map(([key, update]) => [key, valueAfter(state[key]!, update)!] as const);
+  return { ...writes, ...Object.fromEntries(updated.filter(([key, value]) => value !== state[key])) };
+}
+
+function fits({ reads, rejects, updates = {} }: Step, state: Values): boolean {
+  if (Object.entries(updates).some(([key, update]) => valueAfter(state[key]!, update) === undefined)) return false;
   const isCurrent = ([key, value]: [string, string | null]): boolean => state[key] === value;
   return Object.entries(reads).every(isCurrent) && !Object.entries(rejects).some(isCurrent);
 }
 
-function overwritesNeeded({ writes }: Step, state: Values, rest: readonly Step[]): boolean {
-  return Object.keys(writes).some(
+function overwritesNeeded(step: Step, state: Values, rest: readonly Step[]): boolean {
+  return Object.keys(writesOf(step, state)).some(
     (key) =>
       state[key] !== null && rest.some(({ outcome, reads }) => outcome === 'applied' && reads[key] === state[key]),
   );

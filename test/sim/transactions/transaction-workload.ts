@@ -1,16 +1,20 @@
 /** Runs random transactions, snapshots, scans and single-key calls on shared keys, and checks strict serializability. */
 import type { Ballot } from '../../../src/core/register/ballot.js';
+import { isAddition } from '../../../src/core/register/counter.js';
+import { decodeInteger } from '../../../src/core/register/stored-integer.js';
 import { LOOK_UP, makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
 import type { MutateRequest, Reply, Request, ValueReply } from '../../../src/core/request.js';
 import { slotKey } from '../../../src/core/transaction/slot.js';
-import { failedKeyOf, isMismatch, snapshotIn } from '../../../src/core/transaction/transaction-replies.js';
-import { transactionOf, type TransactionItem, type ValueWrite } from '../../../src/core/register/transaction.js';
+import { failedKeyOf, isMismatch, snapshotIn, sumsByKey } from '../../../src/core/transaction/transaction-replies.js';
+import { transactionOf, type TransactionItem } from '../../../src/core/register/transaction.js';
 import { text } from '../checkers/recorder.js';
 import { describeReply } from '../checkers/transcript.js';
 import { Violation } from '../checkers/violation.js';
 import type { SimClientOptions } from '../cluster/sim-client.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { Prng } from '../plan/prng.js';
+import { modelledValue } from './modelled-values.js';
+import { effectsOf, varied } from './random-writes.js';
 import { hasSerialOrder, type Step, type Values } from './serial-order.js';
 
 type Options = Pick<SimClientOptions, 'plan' | 'cluster' | 'unanswered' | 'trace' | 'onInvoke'>;
@@ -102,12 +106,9 @@ export class TransactionWorkload {
     const reads = items
       .filter(({ expect }) => expect !== null)
       .map(({ key }) => [key, this.#seen.get(key)?.value ?? null]);
-    const writes = items
-      .filter(({ write }) => write !== null)
-      .map(({ key, write }) => [key, (write as ValueWrite).value && name]);
     const step = this.#addStep(name, this.#events++, {
       reads: Object.fromEntries(reads) as Values,
-      writes: Object.fromEntries(writes) as Values,
+      ...effectsOf(items),
       outcome: 'unknown',
       end: Infinity,
     });
@@ -144,17 +145,26 @@ export class TransactionWorkload {
     const expect = random.chance(0.4) ? (this.#seen.get(key)?.expect ?? 'absent') : null;
     if (kind === 'commit' && expect !== null && random.chance(0.3)) return { key, expect, write: null };
     const value = random.chance(0.2) ? null : new TextEncoder().encode(name);
-    return { key, expect, write: { value, encoding: 'bytes', ttlMs: 0 } };
+    const put = { value, encoding: 'bytes', ttlMs: 0 } as const;
+    const { counters } = this.options.plan.transactions!;
+    if (counters === undefined || value === null) return { key, expect, write: put };
+    const write = varied(random, put, { isCounter: counters.includes(key), mayKeepExpiry: kind === 'commit' });
+    return { key, expect: kind === 'write' && isAddition(write) ? null : expect, write };
   }
 
   #onWriteReply(write: Write, reply: Reply): void {
     const { step, request } = write;
     const { mutation } = request.operation;
-    if (reply.kind === 'mutated') this.#decide(write, 'applied');
-    else if (isMismatch(reply)) {
+    if (reply.kind === 'mutated') {
+      this.#decide(write, 'applied');
+      const sums = mutation.kind === 'transaction' ? sumsByKey(mutation, reply) : { [request.key]: reply.counter };
+      for (const [key, update] of Object.entries(step.updates!))
+        if (update.kind === 'increment' && sums !== undefined && (update.result ??= sums[key]) !== sums[key])
+          throw new Violation('one outcome per operation', `${step.name} gave ${update.result}, and then ${sums[key]}`);
+    } else if (isMismatch(reply)) {
       this.#decide(write, 'notApplied');
       const key = mutation.kind === 'transaction' ? failedKeyOf(mutation, reply) : request.key;
-      if (key !== undefined) this.#addStep(step.name, step.start, { rejects: { [key]: step.reads[key]! } });
+      if (key !== undefined) this.#addStep(step.name, step.start, failureOf(step, key, reply.counter));
     } else if (reply.kind === 'error' && reply.error.definite) write.unresolved -= 1;
   }
 
@@ -222,9 +232,11 @@ export class TransactionWorkload {
   }
 
   #observe(key: string, read: ValueReply | undefined, isLinearizable: boolean): string | null {
-    const value = read?.value == null ? null : text(read.value);
+    const integer = read?.value == null ? undefined : decodeInteger({ ...read, value: read.value })?.integer;
+    const content = integer ?? (read?.value == null ? null : text(read.value));
+    const value = content === null ? null : modelledValue(content, read!.expiresAt !== undefined);
     if (isLinearizable) this.#seen.set(key, { value, expect: value === null ? 'absent' : read!.version });
-    if (value !== null && this.#writes.get(value)!.request.key !== key) this.#revealed.add(value);
+    if (typeof content === 'string' && this.#writes.get(content)!.request.key !== key) this.#revealed.add(content);
     return value;
   }
 
@@ -292,7 +304,15 @@ export class TransactionWorkload {
   }
 }
 
+/** Returns what a failure says about its key. An increment is refused only if the key's check holds. */
+function failureOf({ reads, updates }: Step, key: string, result: number | string | undefined): Partial<Step> {
+  const [update, checked] = [updates![key], key in reads ? { [key]: reads[key]! } : {}];
+  if (update?.kind !== 'increment' || result === undefined) return { rejects: checked };
+  return { reads: checked, updates: { [key]: { ...update, result } } };
+}
+
 function singleWrite({ expect, write }: TransactionItem): Mutation {
-  const { value, encoding, ttlMs } = write as ValueWrite;
+  if (isAddition(write)) return write;
+  const { value, encoding, ttlMs } = write!;
   return value === null ? { kind: 'delete', expect } : { kind: 'put', value, encoding, ttlMs, expect };
 }

@@ -95,13 +95,15 @@ export function acceptsJson({ acceptEncoding = 'BYTES' }: UnaryGet): boolean {
   return encodingOf(acceptEncoding) === 'json';
 }
 
+export function ttlOf({ keepExpiry, ttlMs }: Pick<UnaryPut, 'keepExpiry' | 'ttlMs'>): number {
+  if (keepExpiry && ttlMs !== 0) throw new CodecError('ttl_ms and keep_expiry contradict each other');
+  return keepExpiry ? KEEP_EXPIRY : ttlMs;
+}
+
 export function putRequest(message: UnaryPut, minter: Minter): Request {
-  const { keepExpiry } = message;
-  if (keepExpiry && message.ttlMs !== 0) throw new CodecError('ttl_ms and keep_expiry contradict each other');
-  const ttlMs = keepExpiry ? KEEP_EXPIRY : message.ttlMs;
   return mutateRequest(
     message,
-    { kind: 'put', ...storedValueOf(message, ttlMs), expect: expectationOf(message) },
+    { kind: 'put', ...storedValueOf(message, ttlOf(message)), expect: expectationOf(message) },
     minter,
   );
 }

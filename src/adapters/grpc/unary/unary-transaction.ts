@@ -4,6 +4,7 @@ import { DecodeBudget } from '../../../core/decode-budget.js';
 import { WRITE_RESTARTS_MAX } from '../../../core/defaults.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { utf8Length } from '../../../core/limits.js';
+import { isAddition, makeIncrement } from '../../../core/register/counter.js';
 import { makeOperation } from '../../../core/register/operation.js';
 import { formatVersion, NO_VERSION } from '../../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, PageReply, Reply } from '../../../core/request.js';
@@ -27,15 +28,17 @@ import {
   receiptMessage,
   storedValueOf,
   timeoutOf,
+  ttlOf,
   type Minter,
   type UnaryPut,
 } from './unary-messages.js';
 import type { NewWriteDeps } from './unary-new-write.js';
-import { timeout } from '../../../core/refusals.js';
+import { callerError, timeout } from '../../../core/refusals.js';
 
-interface UnaryItem extends Pick<UnaryPut, 'key' | 'ifAbsent' | 'ifVersion' | 'encoding' | 'ttlMs'> {
+interface UnaryItem extends Pick<UnaryPut, 'key' | 'ifAbsent' | 'ifVersion' | 'encoding' | 'ttlMs' | 'keepExpiry'> {
   readonly value?: Uint8Array;
   readonly delete?: boolean;
+  readonly increment?: { readonly by?: number; readonly min?: number; readonly max?: number };
 }
 
 /** The combined fields of the three requests. */
@@ -50,7 +53,10 @@ export interface UnaryTransaction {
 /** Counts the items, and returns what the commit does with each key. */
 export function commitUses({ items }: UnaryTransaction): [KeyUse, string][] {
   checkCount('items', items);
-  return items.map((item) => [itemUse('commit', item.value !== undefined || item.delete === true), item.key]);
+  return items.map((item) => [
+    item.increment !== undefined ? 'increment' : itemUse('commit', item.value !== undefined || item.delete === true),
+    item.key,
+  ]);
 }
 
 /** Converts the values. Check the result of {@link commitUses} first. */
@@ -78,19 +84,27 @@ export function executeCommit(
   { request, isNew }: { readonly request: MutateRequest; readonly isNew: boolean },
   answer: (error: CallStatus | null, message?: object) => void,
 ): void {
+  const transaction = request.operation.mutation as Transaction;
   const deadlineMs = performance.now() + request.timeoutMs;
   const attempt = (restarts: number, id = mint(request.key)): void => {
     const timeoutMs = Math.ceil(deadlineMs - performance.now());
     execute({ ...request, operation: { ...request.operation, id }, timeoutMs }, (reply: Reply) => {
       // The slot does not record a named commit under this id, so a look-up by id would report it as not applied.
       const operationId = request.name === null ? formatTransactionHandle({ slot: slotNumber(request.key)!, id }) : '';
-      if (reply.kind !== 'error') return answer(null, { receipt: receiptMessage(reply as MutateReply), operationId });
+      if (reply.kind !== 'error')
+        return answer(null, { ...commitReplyMessage(transaction, reply as MutateReply), operationId });
       if (isNew && reply.error.code === 'TOO_OLD' && restarts < WRITE_RESTARTS_MAX) return attempt(restarts + 1);
-      const key = failedKeyOf(request.operation.mutation as Transaction, reply);
-      answer(statusOf({ ...reply, error: { ...reply.error, key } }, operationId));
+      const key = failedKeyOf(transaction, reply);
+      answer(statusOf({ ...reply, error: { ...callerError(reply), key } }, operationId));
     });
   };
   attempt(0, request.operation.id);
+}
+
+function commitReplyMessage({ items }: Transaction, reply: MutateReply): object {
+  const incremented = items.filter(({ write }) => isAddition(write));
+  const counters = reply.sums?.map((value, at) => ({ key: incremented[at]?.key, value }));
+  return { receipt: receiptMessage(reply), counters };
 }
 
 /** A snapshot travels as a write, but changes nothing, so it has no unknown outcome. */
@@ -162,14 +176,18 @@ function checkCount(field: string, { length }: readonly unknown[]): void {
 }
 
 function itemOf(item: UnaryItem, budget: DecodeBudget): TransactionItem {
-  const { key, value, encoding, ttlMs } = item;
+  const { key, value, encoding, ttlMs, increment } = item;
   try {
     const expect = expectationOf(item);
     if (value !== undefined && item.delete === true) throw new CodecError('value and delete contradict each other');
-    if (value !== undefined) return { key, expect, write: storedValueOf({ value, encoding }, ttlMs, budget) };
-    if (ttlMs !== 0) throw new CodecError('ttl_ms needs a value');
+    if (increment !== undefined && (value !== undefined || item.delete === true))
+      throw new CodecError('increment contradicts value and delete');
+    if (value !== undefined) return { key, expect, write: storedValueOf({ value, encoding }, ttlOf(item), budget) };
+    if (item.keepExpiry) throw new CodecError('keep_expiry needs a value');
+    if (increment !== undefined) return { key, expect, write: makeIncrement(increment.by ?? 1, increment, ttlMs) };
+    if (ttlMs !== 0) throw new CodecError('ttl_ms needs a value or an increment');
     if (item.delete === true) return { key, expect, write: { value: null, encoding: 'bytes', ttlMs } };
-    if (expect === null) throw new CodecError('set a condition, a value or delete');
+    if (expect === null) throw new CodecError('set a condition, a value, an increment or delete');
     return { key, expect, write: null };
   } catch (cause) {
     throw new CodecError(`the item ${JSON.stringify(key.slice(0, 200))} is invalid: ${messageOf(cause)}`, { cause });

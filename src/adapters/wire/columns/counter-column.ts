@@ -1,5 +1,6 @@
 /** Encodes the signed amounts and the results of increments. An empty column takes no bytes, as before wire version 11. */
 import { COUNTER_FAILURES, type CounterResult } from '../../../core/register/counter.js';
+import { TRANSACTION_KEYS_MAX } from '../../../core/register/transaction.js';
 import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';
 import { readIntegers, readUints, writeIntegers, writeUints } from './number-column.js';
@@ -37,4 +38,18 @@ export function readCounters(reader: FrameReader, count: number): CounterResult[
   return readSigned(reader, count).map((value, at) =>
     failures[at] === 0 ? value : COUNTER_FAILURES[failures[at]! - 1]!,
   );
+}
+
+/** Writes one list of sums for each transaction. */
+export function writeSums(writer: FrameWriter, lists: readonly (readonly number[])[]): void {
+  if (lists.length === 0) return;
+  writeUints(
+    writer,
+    lists.map(({ length }) => length),
+  );
+  for (const sums of lists) writeSigned(writer, sums);
+}
+
+export function readSums(reader: FrameReader, count: number): number[][] {
+  return count === 0 ? [] : readUints(reader, count, TRANSACTION_KEYS_MAX).map((length) => readSigned(reader, length));
 }

@@ -2,7 +2,15 @@
 import { isNone, NO_BALLOT, type Ballot, type Micros } from '../../../core/register/ballot.js';
 import type { ErrorDetails } from '../../../core/errors.js';
 import type { ReceiptShape } from '../../../core/receipt.js';
-import type { ErrorReply, ListReply, MutateReply, PageReply, Reply, ValueReply } from '../../../core/request.js';
+import {
+  withCounter,
+  type ErrorReply,
+  type ListReply,
+  type MutateReply,
+  type PageReply,
+  type Reply,
+  type ValueReply,
+} from '../../../core/request.js';
 import { NO_VERSION, versionOf, type Version } from '../../../core/register/version.js';
 import { readBallots, writeBallots } from './ballot-column.js';
 import { readByteArrays, writeByteArrays } from './variable-length-columns.js';
@@ -23,7 +31,7 @@ import {
 } from './number-column.js';
 import { readPage, writePage } from './page-columns.js';
 import { readVersions, writeVersions } from './version-column.js';
-import { readCounters, writeCounters } from './counter-column.js';
+import { readCounters, readSums, writeCounters, writeSums } from './counter-column.js';
 import type { CounterResult } from '../../../core/register/counter.js';
 import {
   BEHIND,
@@ -38,12 +46,14 @@ import {
   FLOOR,
   HAS_RECEIPT,
   HAS_VERSION,
+  ITEM_COUNTER,
   KEYS,
   KIND_BITS,
   MSGPACK,
   MUTATED,
   PAGE,
   PRESENT,
+  SUMS,
   UNCHANGED,
   VALUE,
   VERSION_APART,
@@ -64,6 +74,7 @@ class SparseColumns {
   readonly values: Uint8Array[] = [];
   readonly expiries: Micros[] = [];
   readonly counters: CounterResult[] = [];
+  readonly sums: (readonly number[])[] = [];
   readonly errors: ErrorDetails[] = [];
   readonly lists: ListReply[] = [];
   readonly pages: PageReply[] = [];
@@ -83,6 +94,7 @@ export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): vo
   writeByteArrays(writer, sparse.values);
   if (sparse.expiries.length > 0) writeIntegers(writer, sparse.expiries);
   writeCounters(writer, sparse.counters);
+  writeSums(writer, sparse.sums);
   writeErrors(writer, sparse.errors);
   writeLists(writer, sparse.lists);
   for (const page of sparse.pages) writePage(writer, page, writeReplies);
@@ -116,8 +128,10 @@ function gather(reply: Reply, sparse: SparseColumns): number {
       return gatherValue(reply, sparse);
     case 'mutated':
       gatherReceipt(reply, sparse);
+      if (reply.sums !== undefined) sparse.sums.push(reply.sums);
       return (
         MUTATED |
+        (reply.sums === undefined ? 0 : SUMS) |
         counterBits(reply, sparse) |
         (reply.contended === true ? CONTENDED : 0) |
         versionBits(reply, sparse) |
@@ -134,7 +148,7 @@ function gather(reply: Reply, sparse: SparseColumns): number {
       if (reply.version !== undefined) sparse.versions.push(reply.version);
       return (
         ERROR |
-        counterBits(reply, sparse) |
+        failureBits(reply, sparse) |
         (reply.version === undefined ? 0 : HAS_VERSION) |
         receiptBits(reply, sparse) |
         existedBits(reply.existed)
@@ -179,6 +193,12 @@ function counterBits({ counter }: MutateReply | ErrorReply, sparse: SparseColumn
   return COUNTER;
 }
 
+function failureBits(reply: ErrorReply, sparse: SparseColumns): number {
+  if (reply.failedItem === undefined) return counterBits(reply, sparse);
+  sparse.counters.push(reply.failedItem);
+  return counterBits(reply, sparse) === 0 ? COUNTER : COUNTER | ITEM_COUNTER;
+}
+
 function existedBits(existed: boolean | null | undefined): number {
   if (existed == null) return 0;
   return existed ? EXISTED_BITS : EXISTED_KNOWN;
@@ -220,10 +240,12 @@ class ReplyColumns {
   readonly #lists: readonly ListReply[];
   readonly #pages: readonly PageReply[];
   readonly #counters: readonly CounterResult[];
+  readonly #sums: readonly (readonly number[])[];
   readonly #floors: readonly Ballot[];
   readonly #epochs: readonly number[];
   #floor = 0;
   #counter = 0;
+  #sum = 0;
   #version = 0;
   #answer = 0;
   #value = 0;
@@ -242,6 +264,7 @@ class ReplyColumns {
     this.#values = readByteArrays(reader, counts.values);
     this.#expiries = counts.expiries === 0 ? [] : readIntegers(reader, counts.expiries);
     this.#counters = readCounters(reader, counts.counters);
+    this.#sums = readSums(reader, counts.sums);
     this.#errors = readErrors(reader, counts.errors);
     this.#lists = readLists(reader, counts.lists);
     this.#pages = counts.pages === 0 ? [] : Array.from({ length: counts.pages }, () => readPage(reader, readItems));
@@ -254,19 +277,32 @@ class ReplyColumns {
       case VALUE:
         return (bits & FLOOR) === 0 ? this.#valueReply(bits) : this.#withFloor(this.#valueReply(bits));
       case MUTATED:
-        return this.#withCounter(
+        return this.#withResults(
           bits,
           (bits & CONTENDED) === 0 ? this.#mutateReply(bits) : { ...this.#mutateReply(bits), contended: true as const },
         );
       case KEYS:
         return (bits & PAGE) === 0 ? this.#lists[this.#list++]! : this.#pages[this.#page++]!;
       default:
-        return this.#withCounter(bits, this.#errorReply(bits));
+        return this.#withFailure(bits, this.#errorReply(bits));
     }
   }
 
-  #withCounter(bits: number, reply: MutateReply | ErrorReply): Reply {
-    return (bits & COUNTER) === 0 ? reply : { ...reply, counter: this.#counters[this.#counter++]! };
+  #withResults(bits: number, reply: MutateReply): Reply {
+    const counted = withCounter(reply, this.#nextCounter(bits & COUNTER));
+    return (bits & SUMS) === 0 ? counted : { ...counted, sums: this.#sums[this.#sum++]! };
+  }
+
+  #withFailure(bits: number, reply: ErrorReply): Reply {
+    const [first, second] = [this.#nextCounter(bits & COUNTER), this.#nextCounter(bits & ITEM_COUNTER)];
+    if (typeof first === 'number' && reply.error.code === 'CONDITION_FAILED')
+      return withCounter({ ...reply, failedItem: first }, second);
+    if (second !== undefined) throw new CodecError('the reply has the result of an item, but names no item');
+    return withCounter(reply, first);
+  }
+
+  #nextCounter(flag: number): CounterResult | undefined {
+    return flag === 0 ? undefined : this.#counters[this.#counter++];
   }
 
   #withFloor(reply: ValueReply): ValueReply {

@@ -26,17 +26,24 @@ export const EXPIRES = 1 << 7;
 export const PAGE = 1 << 4;
 /** Flag of a MUTATED reply: another client has reserved the key. */
 export const CONTENDED = 1 << 3;
-/** Flag of a MUTATED or ERROR reply: it carries the result of an increment. */
+/**
+ * Flag of a MUTATED or ERROR reply: it carries the result of an increment. The number of a CONDITION_FAILED reply is the
+ * index of a transaction's failed item instead.
+ */
 export const COUNTER = 1 << 2;
+/** Flag of an ERROR reply: the result of the failed item's increment follows that item's index. */
+export const ITEM_COUNTER = 1 << 3;
+/** Flag of a MUTATED reply: it carries the sums of a transaction. */
+export const SUMS = 1 << 7;
 /** Flag of a VALUE reply: it carries a ballot floor. */
 export const FLOOR = 1 << 8;
 export const FLAGS_MAX = (1 << 9) - 1;
 export const EXISTED_BITS = EXISTED_KNOWN | EXISTED;
 const USED_BITS: readonly number[] = [
   PRESENT | MSGPACK | UNCHANGED | BEHIND | VERSION_APART | EXPIRES | FLOOR,
-  EXISTED_BITS | CONTENDED | VERSION_APART | COUNTER,
+  EXISTED_BITS | CONTENDED | VERSION_APART | COUNTER | SUMS,
   PAGE,
-  HAS_VERSION | HAS_RECEIPT | EXISTED_BITS | COUNTER,
+  HAS_VERSION | HAS_RECEIPT | EXISTED_BITS | COUNTER | ITEM_COUNTER,
 ].map((bits) => bits | KIND_BITS);
 
 export interface Counts {
@@ -45,6 +52,7 @@ export interface Counts {
   values: number;
   expiries: number;
   counters: number;
+  sums: number;
   errors: number;
   lists: number;
   pages: number;
@@ -58,6 +66,7 @@ export function countBits(bits: readonly number[]): Counts {
     values: 0,
     expiries: 0,
     counters: 0,
+    sums: 0,
     errors: 0,
     lists: 0,
     pages: 0,
@@ -68,7 +77,7 @@ export function countBits(bits: readonly number[]): Counts {
     if ((word & ~USED_BITS[kind]!) !== 0)
       throw new CodecError(`the reply's flag bits 0x${word.toString(16)} contradict each other`);
     if (kind === VALUE) countValue(word, counts);
-    else if ((word & COUNTER) !== 0) counts.counters += 1;
+    else if (kind !== KEYS) countCounters(word, counts);
     const hasResult = kind === VALUE || kind === MUTATED;
     if (hasResult || (word & HAS_RECEIPT) !== 0) counts.answered += 1;
     if ((word & (hasResult ? VERSION_APART : HAS_VERSION)) !== 0) counts.versions += 1;
@@ -77,6 +86,12 @@ export function countBits(bits: readonly number[]): Counts {
     if (kind === ERROR) counts.errors += 1;
   }
   return counts;
+}
+
+function countCounters(word: number, counts: Counts): void {
+  if ((word & COUNTER) !== 0) counts.counters += 1;
+  if ((word & (KIND_BITS | ITEM_COUNTER)) === (ERROR | ITEM_COUNTER)) counts.counters += 1;
+  if ((word & (KIND_BITS | SUMS)) === (MUTATED | SUMS)) counts.sums += 1;
 }
 
 function countValue(word: number, counts: Counts): void {
