@@ -52,6 +52,8 @@ export interface AttemptChannel {
   readonly keepsReservations: boolean;
   /** Whether the node accepts `isRetry` on a request. */
   readonly countsRetries: boolean;
+  /** Whether the node accepts `hasFirstReads` on a request. */
+  readonly validatesByReading: boolean;
   readonly breaker: CircuitBreaker;
   readonly load: LoadScore;
   /** The time until which the node asked this client to back off. Until then, reads prefer other nodes. */
@@ -164,6 +166,11 @@ export abstract class Call extends ListEntry {
   /** Whether the key's primary serves the call, and may delay its reply for a reservation or a transaction's lock. */
   get waitsAtPrimary(): boolean {
     return false;
+  }
+
+  /** The time that must remain for a retry after a definite timeout. A later retry could make the outcome unknown. */
+  get retryReserveMs(): number {
+    return 0;
   }
 
   /** The number of keys for which the client's rate limit charges. */

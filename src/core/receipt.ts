@@ -102,7 +102,7 @@ export interface ReceiptFacts {
   readonly replayed?: boolean;
   readonly superseded?: boolean;
   readonly afterLatencyWrite?: boolean;
-  /** True for a write with a condition or an idempotency key, which uses consensus under every policy. */
+  /** True for a request that uses consensus under every policy: a conditional or idempotent write, or a validation. */
   readonly decided?: boolean;
 }
 

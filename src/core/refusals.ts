@@ -139,7 +139,7 @@ export function late(mayHaveApplied: boolean, shortfall?: Shortfall): ErrorReply
 
 /** Reports a request whose deadline passed while it waited for a transaction's lock. */
 export function stillLocked(mayHaveApplied: boolean): ErrorReply {
-  const why = 'a transaction did not release the key';
+  const why = 'other transactions did not release the key';
   return mayHaveApplied ? outcomeUnknown(why) : timeout(why);
 }
 

@@ -41,6 +41,8 @@ const FEATURE_VERSIONS = {
   transactions: 12,
   /** A transaction or a lock can increment a key or keep its expiry, and a reply can carry the results. */
   computedWrites: 13,
+  /** A read can validate a transaction's check, and a transaction can say that its first reads are done. */
+  validation: 13,
   /** Nodes store record headers beside their pointers. A store that has them needs a conversion before a rollback. */
   recordHeaders: 13,
   /** A heartbeat says whether its sender is stopping or full, and the reply says how the responder sees the sender. */

@@ -19,6 +19,7 @@ import {
   type ValueReply,
 } from '../core/request.js';
 import { Ring } from '../core/ring.js';
+import type { ChooseSlot } from '../core/transaction/slot-choice.js';
 import type { UserListVersion } from '../ports/access.js';
 import type { AdminService } from '../ports/admin.js';
 import type { Caller, Kv } from '../ports/kv.js';
@@ -225,6 +226,8 @@ export class Node implements Kv, NodeClock, RequestOwner {
   mint(key: string): Ballot {
     return this.#context.mint.mint(key, this.now());
   }
+
+  readonly chooseSlot: ChooseSlot = (...args) => this.#router.transactions.chooseSlot(...args);
 
   /** Whether this node can serve requests: it votes, has loaded the user list and can reach a majority. */
   canServe(): boolean {

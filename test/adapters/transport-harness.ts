@@ -166,6 +166,7 @@ export async function startWire(given: Partial<GrpcServerOptions> = {}): Promise
     admin,
     live: new FakeLive(),
     changes: new ChangeLog(PROCESS, systemClock),
+    chooseSlot: () => 0,
     mint: () => ({ ...PROCESS, time: HELLO.clock + (minted += 1), sub: 0 }),
     link: (call) => call.end(),
     clock: systemClock,

@@ -1,6 +1,7 @@
 /** A node's gRPC server: SDK streams, peer links, unary calls, administration, health checks and reflection. */
 import { logVerbosity, setLogVerbosity, type UntypedHandleCall } from '@grpc/grpc-js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
+import type { ChooseSlot } from '../../core/transaction/slot-choice.js';
 import type { ChangeSource } from '../../ports/changes.js';
 import type { NodeChaos } from '../../ports/chaos.js';
 import type { Access, Identity, UserService } from '../../ports/access.js';
@@ -46,6 +47,7 @@ export interface GrpcServerOptions extends AdminHandlerDeps {
   readonly chaos?: NodeChaos | undefined;
   /** Generates an operation ID for a unary request that has none. */
   readonly mint: (key: string) => Ballot;
+  readonly chooseSlot: ChooseSlot;
   /** Handles each gRPC stream that another node opens to this one. */
   readonly link: (call: FrameCall) => void;
   readonly clock: Clock;
@@ -96,8 +98,8 @@ class RunningServer implements GrpcServer {
     this.#guard = guard;
     const shared = { turns: new FairScheduler(options.clock), unread: new UnreadReplies(options.memoryScale), guard };
     this.#pipes = new PipeServer({ ...options, ...shared, log: new RateLimitedLog(options.log, options.clock) });
-    const { kv, hello, mint } = options;
-    const unary = new UnaryServer({ kv, policy: () => hello().policy, mint, ...shared });
+    const { kv, hello, mint, chooseSlot } = options;
+    const unary = new UnaryServer({ kv, policy: () => hello().policy, mint, chooseSlot, ...shared });
     this.#server.addService(withDeferredParsing(KV_SERVICE), {
       ...unary.handlers,
       Pipe: this.#pipe(),

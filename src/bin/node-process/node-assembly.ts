@@ -361,6 +361,7 @@ export class NodeAssembly {
       memoryScale: this.#memoryScale,
       chaos: this.#platform.chaos,
       mint: (key) => node.mint(key),
+      chooseSlot: node.chooseSlot,
       link: (call) => links.accept(call),
       clock: this.#platform.clock,
       log,

@@ -1,3 +1,4 @@
+import { withoutValidation } from '../../core/request.js';
 import { withoutReservation } from '../../core/reservation.js';
 import { Attempt, type AttemptChannel, type Call } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
@@ -14,6 +15,7 @@ export function beginAttempt(
   const timeoutMs = timeForNode(Math.min(waitLimitMs, call.deadlineMs - now));
   const attempt = new Attempt(call, channel, call.request(timeoutMs, now, clock), waitLimitMs, call.last);
   if (!channel.keepsReservations) attempt.request = withoutReservation(attempt.request);
+  if (!channel.validatesByReading) attempt.request = withoutValidation(attempt.request);
   if (call.hasCountedError && channel.countsRetries) attempt.request = { ...attempt.request, isRetry: true };
   call.hasCountedError = false;
   const permit = channel.breaker.tryAcquire(now);

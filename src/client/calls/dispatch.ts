@@ -47,6 +47,8 @@ export interface TransactionRequest {
   readonly name: string | null;
   /** The operation to resolve. Otherwise the call creates its own. */
   readonly id?: Ballot;
+  /** Whether all checked versions come from linearizable reads. */
+  readonly hasFirstReads?: boolean;
 }
 
 /** Receives the outcome of a request, exactly once. */

@@ -43,7 +43,7 @@ export class Retries {
    */
   next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, inFlight: number): number | undefined {
     const leftMs = call.deadlineMs - nowMs;
-    if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_MIN_TIME_MS / 2) return undefined;
+    if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < neededMs(call, failure)) return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
     const isWithinBudget = isFree(call, why) || this.#chargeBudget(call, causeOf(why, waits), inFlight);
     if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
@@ -99,6 +99,10 @@ export function recordRefusal(call: Call, { reason }: ErrorDetails, isCutOff: bo
   if (isStopping) call.tries -= 1;
   if (isCutOff) return 'cutOff';
   return isStopping ? 'nobody' : 'refused';
+}
+
+function neededMs({ unresolved, retryReserveMs }: Call, { code }: FulcrumError): number {
+  return Math.max(RETRY_MIN_TIME_MS / 2, unresolved === 0 && code === 'TIMEOUT' ? retryReserveMs : 0);
 }
 
 function causeOf(why: FailureReason, waits: boolean): RetryCause {

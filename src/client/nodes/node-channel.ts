@@ -64,6 +64,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   progressMs = -Infinity;
   keepsReservations = false;
   countsRetries = false;
+  validatesByReading = false;
   coordinatesScans = false;
   supportsIncrements = false;
   supportsTransactions = false;
@@ -238,6 +239,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   opened(hello: Hello, exchange: ClockExchange): void {
     this.tried = true;
     this.problem = undefined;
+    this.validatesByReading = supportsFeature('validation', hello.wireVersion ?? 0);
     this.countsRetries = supportsFeature('retryFlag', hello.wireVersion ?? 0);
     this.keepsReservations = supportsFeature('reservations', hello.wireVersion ?? 0);
     this.coordinatesScans = supportsFeature('rangeReads', hello.wireVersion ?? 0);

@@ -5,10 +5,16 @@ import type { Clock } from '../../ports/clock.js';
 const KEYS_MAX = 1_000;
 const CONTENDED_MS = 3_000;
 
+interface Waiter {
+  /** Whether the waiter may start early, together with others. */
+  readonly mayRunEarly: boolean;
+  start(turn: 'exclusive' | 'early'): void;
+}
+
 export class ContendedKeys {
   /** The least recently marked key comes first. */
   readonly #untilMs = new Map<string, number>();
-  readonly #queues = new Map<string, Set<() => void>>();
+  readonly #queues = new Map<string, Set<Waiter>>();
 
   constructor(private readonly clock: Clock) {}
 
@@ -25,21 +31,28 @@ export class ContendedKeys {
 
   /** Transactions that only read a key do not conflict, so they must not keep each other queued. */
   committed(key: string, isWritten: boolean): void {
+    const queue = this.#queues.get(key);
     if (!isWritten) this.#untilMs.delete(key);
-    else if ((this.#queues.get(key)?.size ?? 0) > 1) this.mark(key);
+    if (queue === undefined || queue.size === 1) return;
+    if (isWritten) return this.mark(key);
+    // The transactions behind this one probably see the same value, and do not write it either.
+    for (const waiter of [...queue].slice(1).filter(({ mayRunEarly }) => mayRunEarly)) {
+      queue.delete(waiter);
+      waiter.start('early');
+    }
   }
 
-  /** Calls `start` when all earlier callers have left the key's queue. Returns a function that leaves it. */
-  enqueue(key: string, start: () => void): () => void {
+  /** Starts the waiter when all earlier ones have left the key's queue. Returns a function that leaves it. */
+  enqueue(key: string, waiter: Waiter): () => void {
     const queue = this.#queues.get(key) ?? new Set();
-    this.#queues.set(key, queue.add(start));
-    if (queue.size === 1) start();
+    this.#queues.set(key, queue.add(waiter));
+    if (queue.size === 1) waiter.start('exclusive');
     return () => {
       const [first, next] = queue;
-      queue.delete(start);
-      if (first !== start) return;
+      queue.delete(waiter);
+      if (first !== waiter) return;
       if (next === undefined) this.#queues.delete(key);
-      else next();
+      else next.start('exclusive');
     };
   }
 }

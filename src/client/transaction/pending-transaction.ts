@@ -1,23 +1,20 @@
 /** One call of `client.transaction`: runs the function and commits, until the checks hold. */
 import { exponentialBackoffMs } from '../../core/backoff.js';
-import { FulcrumError, retryableRefusal } from '../../core/errors.js';
+import { FulcrumError } from '../../core/errors.js';
 import type { Receipt } from '../../core/receipt.js';
 import type { TransactionItem } from '../../core/register/transaction.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { pause } from '../calls/aborts.js';
-import {
-  BACKOFF_MAX_MS,
-  BACKOFF_MIN_MS,
-  DEADLINE_GRACE_MS,
-  IMMEDIATE_RETRIES,
-  WRITE_RESERVE_MS,
-  WRITE_RESERVE_SHARE,
-} from '../update/retry-limits.js';
+import { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DEADLINE_GRACE_MS, IMMEDIATE_RETRIES } from '../update/retry-limits.js';
+import { contendedReserveMs, uncontendedReserveMs } from './commit-time.js';
 import { evaluate, type Evaluated } from './evaluate.js';
 import { ReservedReads, type ReadContext } from './reserved-reads.js';
 import { TransactionBuffer } from './transaction-buffer.js';
 import type { Transaction } from './transaction.js';
 import type { Transactions } from './transactions.js';
+
+/** In this many runs, a transaction gives up its place in a queue if the key seems to be only read. */
+const OPTIMISTIC_RUNS = 2;
 
 export interface TransactionContext extends ReadContext {
   readonly codec: ValueCodec;
@@ -47,6 +44,7 @@ export class PendingTransaction {
   #notifyInterrupted!: () => void;
   #interruption: FulcrumError | undefined;
   #reads: ReservedReads;
+  #hasConflicted = false;
   #buffer: TransactionBuffer | undefined;
 
   constructor(
@@ -54,7 +52,7 @@ export class PendingTransaction {
     private readonly plan: TransactionPlan,
   ) {
     this.#deadlineMs = context.clock.monotonicMs() + plan.timeoutMs;
-    this.#reads = new ReservedReads(context, this.#deadlineMs, plan.signal);
+    this.#reads = this.#newReads(1);
     this.#interrupted = new Promise((resolve) => (this.#notifyInterrupted = resolve));
   }
 
@@ -66,12 +64,15 @@ export class PendingTransaction {
 
   async run(): Promise<Committed> {
     const { timeoutMs, attemptsMax } = this.plan;
-    const timer = this.context.clock.setTimer(timeoutMs + DEADLINE_GRACE_MS, () => this.interrupt(timedOut()));
+    const timer = this.context.clock.setTimer(timeoutMs + DEADLINE_GRACE_MS, () =>
+      this.interrupt(timedOut(this.#isContended)),
+    );
     try {
       for (let attempts = 1; ; attempts += 1) {
         const evaluated = await this.#unlessInterrupted(() => this.#evaluate());
-        const result = await this.#commit(evaluated.items);
+        const result = await this.#commit(evaluated.items, attempts);
         if (!(result instanceof FulcrumError)) return this.#complete(evaluated, result);
+        this.#hasConflicted = true;
         if (result.key !== undefined) this.context.contended.mark(result.key);
         if (attempts === attemptsMax) throw tooManyAttempts(attempts, result);
         await this.#prepareRetry(evaluated.items, attempts);
@@ -83,6 +84,26 @@ export class PendingTransaction {
     }
   }
 
+  get #isContended(): boolean {
+    return this.#hasConflicted || this.#reads.hasQueued;
+  }
+
+  #isOptimistic(run: number): boolean {
+    return run <= OPTIMISTIC_RUNS && run < this.plan.attemptsMax;
+  }
+
+  #newReads(run: number): ReservedReads {
+    const { timeoutMs, signal } = this.plan;
+    const mayRunEarly = this.#isOptimistic(run);
+    return new ReservedReads(this.context, { timeoutMs, deadlineMs: this.#deadlineMs, signal, mayRunEarly });
+  }
+
+  /** A request that runs out of time after the call has waited for other transactions must not blame its node. */
+  #explained(error: unknown): unknown {
+    const isTimeout = error instanceof FulcrumError && error.code === 'TIMEOUT' && error.definite;
+    return isTimeout && this.#isContended ? timedOut(true, error) : error;
+  }
+
   async #unlessInterrupted<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#interruption ?? (await Promise.race([this.#interrupted, work()]));
     if (this.#interruption !== undefined) throw this.#interruption;
@@ -91,23 +112,37 @@ export class PendingTransaction {
 
   #evaluate(): Promise<Evaluated> {
     this.#buffer = new TransactionBuffer(this.context, (key) => this.#reads.read(key));
-    return evaluate(this.plan.run, this.#buffer);
+    return evaluate(this.plan.run, this.#buffer).catch((error: unknown) => {
+      throw this.#explained(error);
+    });
   }
 
   /** Returns the error of a failed check, and throws any other. */
-  async #commit(items: readonly TransactionItem[]): Promise<Receipt | FulcrumError | undefined> {
+  async #commit(items: readonly TransactionItem[], run: number): Promise<Receipt | FulcrumError | undefined> {
     const { clock, transactions } = this.context;
     const { opId, signal } = this.plan;
     if (items.length === 0 && opId === undefined) return undefined;
-    const timeoutMs = Math.floor(this.#deadlineMs - clock.monotonicMs());
-    if (timeoutMs < Math.min(this.plan.timeoutMs * WRITE_RESERVE_SHARE, WRITE_RESERVE_MS)) throw timedOut();
     const action = items.some(({ write }) => write !== null) ? 'try' : 'validate';
+    const { areLinearizable, lastReceipt } = this.#reads;
+    if (action === 'validate') {
+      // One linearizable read is already one instant (docs/protocol.md rule T11).
+      if (items.length === 1 && opId === undefined && areLinearizable) return lastReceipt;
+      if (this.#isOptimistic(run)) this.#reads.release();
+    }
+    const timeoutMs = Math.floor(this.#deadlineMs - clock.monotonicMs());
+    if (timeoutMs < this.#reserveMs(action)) throw timedOut(this.#isContended);
     try {
-      return (await transactions.commit(items, { opId, signal, timeoutMs }, action)).receipt;
+      return (await transactions.commit(items, { opId, signal, timeoutMs }, action, areLinearizable)).receipt;
     } catch (error) {
       if (error instanceof FulcrumError && error.code === 'CONDITION_FAILED') return error;
-      throw error;
+      throw this.#explained(error);
     }
+  }
+
+  #reserveMs(action: 'try' | 'validate'): number {
+    const { timeoutMs } = this.plan;
+    if (action === 'validate') return uncontendedReserveMs(timeoutMs);
+    return this.#isContended ? contendedReserveMs(timeoutMs) : uncontendedReserveMs(timeoutMs, this.#reads.fastestMs);
   }
 
   #complete({ outcome, items }: Evaluated, receipt: Receipt | undefined): Committed {
@@ -125,7 +160,7 @@ export class PendingTransaction {
     const isRepeated = attempts % (IMMEDIATE_RETRIES + 1) === 0;
     if (!isRepeated && keys.every((key) => this.#reads.has(key))) return this.#reads.forgetValues();
     this.#reads.release();
-    this.#reads = new ReservedReads(this.context, this.#deadlineMs, this.plan.signal);
+    this.#reads = this.#newReads(attempts + 1);
     // Repeated conflicts come from writers that do not reserve keys.
     const boundMs = exponentialBackoffMs(attempts - 1, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
     if (isRepeated) await pause(clock, random.unit() * boundMs, undefined, this.#interrupted);
@@ -133,9 +168,10 @@ export class PendingTransaction {
   }
 }
 
-function timedOut(): FulcrumError {
-  const message = 'the transaction ran out of time. Nothing was written by this call; try again, or raise timeoutMs';
-  return retryableRefusal('TIMEOUT', message);
+function timedOut(isContended: boolean, cause?: FulcrumError): FulcrumError {
+  const why = isContended ? ' while it competed with other transactions or writes for its keys' : '';
+  const message = `the transaction ran out of time${why}. Nothing was written by this call; try again, or raise timeoutMs`;
+  return new FulcrumError({ code: 'TIMEOUT', message, definite: true, retryable: true }, cause && { cause });
 }
 
 function tooManyAttempts(attempts: number, cause: FulcrumError): FulcrumError {

@@ -3,20 +3,33 @@
  * the node, as `update` does. Keys are reserved one at a time in ascending order, which prevents deadlock. Reservations
  * only avoid conflicts; correctness rests on the checks of the commit.
  */
+import type { Receipt } from '../../core/receipt.js';
 import { RESERVATION_MS, type Reservation } from '../../core/reservation.js';
 import { pause } from '../calls/aborts.js';
 import { readEncoded, type Snapshot, type UpdateContext } from '../update/key-requests.js';
 import { hasCode } from '../update/update-errors.js';
+import { contendedReserveMs } from './commit-time.js';
 import type { ContendedKeys } from './contended-keys.js';
 
-/** The share of its remaining time that a transaction waits in this client's queue. It then proceeds out of order. */
-const WAIT_SHARE = 0.8;
+interface ReadTerms {
+  readonly timeoutMs: number;
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** Whether the transaction may leave a queue early, at the risk of another conflict. */
+  readonly mayRunEarly: boolean;
+}
 
 export interface ReadContext extends Pick<UpdateContext, 'clock' | 'random' | 'dispatch'> {
   readonly contended: ContendedKeys;
 }
 
 export class ReservedReads {
+  /** Whether the transaction has queued for a key. */
+  hasQueued = false;
+  /** Whether every read so far was linearizable. */
+  areLinearizable = true;
+  lastReceipt: Receipt | undefined;
+  fastestMs: number | undefined;
   /** The keys that are reserved or awaited, in ascending order. */
   readonly #keys: string[] = [];
   /** The reads that reserved keys for the current attempt. */
@@ -24,15 +37,15 @@ export class ReservedReads {
   readonly #cleanUps: (() => void)[] = [];
   #lastReserved: Promise<unknown> = Promise.resolve();
   #isReleased = false;
+  #hasLeftQueue = false;
 
   constructor(
     private readonly context: ReadContext,
-    private readonly deadlineMs: number,
-    private readonly signal: AbortSignal | undefined,
+    private readonly terms: ReadTerms,
   ) {}
 
   has(key: string): boolean {
-    return this.#keys.includes(key);
+    return !this.#isReleased && !this.#hasLeftQueue && this.#keys.includes(key);
   }
 
   read(key: string): Promise<Snapshot> {
@@ -58,6 +71,7 @@ export class ReservedReads {
   #reserve(key: string): Promise<Snapshot> {
     const read = this.#lastReserved.then(() => this.#queueAndRead(key));
     this.#lastReserved = read.catch(() => undefined);
+    this.hasQueued = true;
     this.#keys.push(key);
     this.#reads.set(key, read);
     return read;
@@ -65,14 +79,29 @@ export class ReservedReads {
 
   async #queueAndRead(key: string): Promise<Snapshot> {
     const { clock, contended } = this.context;
+    const { timeoutMs, deadlineMs, mayRunEarly } = this.terms;
+    const reserveMs = contendedReserveMs(timeoutMs);
     let leave!: () => void;
-    const started = new Promise<void>((start) => {
-      leave = contended.enqueue(key, start);
+    let turn: string | undefined;
+    const started = new Promise<void>((resolve) => {
+      const start = (granted: string): void => {
+        turn = granted;
+        resolve();
+      };
+      leave = contended.enqueue(key, { mayRunEarly, start });
       this.#onRelease(leave);
-      this.#onRelease(start);
+      this.#onRelease(resolve);
     });
-    await pause(clock, Math.max(0, this.deadlineMs - clock.monotonicMs()) * WAIT_SHARE, undefined, started);
-    const read = await this.#getReserved(key);
+    await pause(clock, Math.max(0, deadlineMs - reserveMs - clock.monotonicMs()), undefined, started);
+    if (turn !== 'exclusive') {
+      // Even if it is too late to commit, a function that writes nothing still gets its answer.
+      this.#hasLeftQueue = true;
+      leave();
+      return this.#get(key);
+    }
+    // The node's queue may take more than half of the remaining time.
+    const hasTime = deadlineMs - clock.monotonicMs() > 2 * reserveMs;
+    const read = await (hasTime ? this.#getReserved(key) : this.#get(key));
     // A slow function must not block the transactions behind it, for which it may even be waiting.
     const expiry = clock.setTimer(RESERVATION_MS, leave);
     this.#onRelease(() => expiry.cancel());
@@ -102,8 +131,14 @@ export class ReservedReads {
     else this.#cleanUps.push(cleanUp);
   }
 
-  #get(key: string, reservation?: Reservation): Promise<Snapshot> {
-    const options = { level: 'QUORUM', signal: this.signal } as const;
-    return readEncoded(this.context.dispatch, key, options, this.deadlineMs, reservation);
+  async #get(key: string, reservation?: Reservation): Promise<Snapshot> {
+    const { clock, dispatch } = this.context;
+    const { signal, deadlineMs } = this.terms;
+    const startedMs = clock.monotonicMs();
+    const read = await readEncoded(dispatch, key, { level: 'QUORUM', signal }, deadlineMs, reservation);
+    this.fastestMs = Math.min(this.fastestMs ?? Infinity, clock.monotonicMs() - startedMs);
+    this.areLinearizable &&= read.receipt.guarantee === 'linearizable';
+    this.lastReceipt = read.receipt;
+    return read;
   }
 }

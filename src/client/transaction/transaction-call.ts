@@ -13,6 +13,7 @@ import type { ClusterClock } from '../cluster-clock.js';
 import type { TransactionRequest, TransactionWaiter } from '../calls/dispatch.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { newestTimeOf } from '../calls/calls.js';
+import { CONTENDED_RESERVE_MS, nodeTimeMs } from './commit-time.js';
 
 /** Sends a commit, a snapshot or a look-up to a replica of its slot. */
 export class TransactionCall extends Call {
@@ -42,6 +43,10 @@ export class TransactionCall extends Call {
 
   override get waitsAtPrimary(): boolean {
     return true;
+  }
+
+  override get retryReserveMs(): number {
+    return this.mutates ? CONTENDED_RESERVE_MS : 0;
   }
 
   override get keyCount(): number {
@@ -75,10 +80,12 @@ export class TransactionCall extends Call {
     return failedKeyOf(this.asked.transaction, reply);
   }
 
-  request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
-    const { transaction, name, id } = this.asked;
+  request(attemptMs: number, nowMs: number, clock: ClusterClock): Request {
+    const { transaction, name, id, hasFirstReads } = this.asked;
+    const timeoutMs = this.mutates ? Math.min(attemptMs, nodeTimeMs(this.deadlineMs - nowMs)) : attemptMs;
     const operation = (this.#operation ??= makeOperation(id ?? clock.mint(nowMs), 'consensus', transaction));
-    return { kind: 'mutate', key: this.key, level: this.level, operation, name, timeoutMs };
+    const request = { kind: 'mutate', key: this.key, level: this.level, operation, name, timeoutMs } as const;
+    return hasFirstReads === true ? { ...request, hasFirstReads } : request;
   }
 
   answer(reply: Reply): boolean {

@@ -6,7 +6,7 @@ import { NO_BALLOT } from '../../core/register/ballot.js';
 import { isHandle } from '../../core/register/operation-id.js';
 import { formatVersion, NO_VERSION } from '../../core/register/version.js';
 import type { MutateReply, PageReply, Reply, ValueReply } from '../../core/request.js';
-import { SLOT_COUNT, slotKey } from '../../core/transaction/slot.js';
+import { SlotChoice } from '../../core/transaction/slot-choice.js';
 import { parseTransactionHandle } from '../../core/transaction/transaction-handle.js';
 import { transactionProblem } from '../../core/transaction-limits.js';
 import { snapshotIn, sumsByKey } from '../../core/transaction/transaction-replies.js';
@@ -18,13 +18,12 @@ import type { Engine } from '../calls/engine.js';
 import { RESOLVE } from '../calls/options.js';
 import { checkKey, refuse, signalOf } from '../calls/settings.js';
 import { checkName } from '../calls/writes.js';
+import { isHealthy } from '../nodes/node-health.js';
 import { toGetResult, toReceipt, type GetResult } from '../results.js';
 import { TransactionCall } from './transaction-call.js';
 import type { CommitOptions, CommitResult, SnapshotOptions, TransactionResolution } from './types.js';
 import type { Warn } from '../../core/warnings.js';
 
-/** How many slots to try in search of one that is stored with a transaction's first key. */
-const SLOT_TRIES_MAX = 64;
 const ABSENT = { kind: 'value', value: null, encoding: 'bytes', version: NO_VERSION, accepted: NO_BALLOT } as const;
 
 interface TransactionsDeps {
@@ -35,9 +34,14 @@ interface TransactionsDeps {
 }
 
 export class Transactions {
-  #lastSlot: number | undefined;
+  readonly #slots: SlotChoice;
 
-  constructor(private readonly deps: TransactionsDeps) {}
+  constructor(private readonly deps: TransactionsDeps) {
+    const { engine, random } = deps;
+    const isReachable = (node: string): boolean =>
+      engine.nodes.members.some(({ id, pipe }) => id === node && pipe !== undefined && isHealthy(pipe, engine.now()));
+    this.#slots = new SlotChoice(isReachable, () => random.unit());
+  }
 
   get warn(): Warn {
     return this.deps.dispatch.warn;
@@ -51,8 +55,9 @@ export class Transactions {
     items: readonly TransactionItem[],
     options: CommitOptions,
     action: Exclude<TransactionAction, 'snapshot' | 'resolve'> = 'commit',
+    hasFirstReads = false,
   ): Promise<CommitResult> {
-    const request = this.#requestOf(action, items, options.opId);
+    const request = { ...this.#requestOf(action, items, options.opId), hasFirstReads };
     if (items.some(({ write }) => write !== null)) this.deps.dispatch.directWrites?.onWrite();
     const onEnd = this.deps.dispatch.cache?.watchCommit(
       items.filter(({ write }) => write !== null).map(({ key }) => key),
@@ -112,21 +117,8 @@ export class Transactions {
     const transaction = transactionOf(action, items);
     const problem = transactionProblem(transaction);
     if (problem !== undefined) refuse(problem);
-    return { transaction, name: opId === undefined ? null : checkName(opId), slot: this.#slotNear(items[0]?.key) };
-  }
-
-  /** Returns the next slot with the key's primary and replicas, which saves a hop and needs no further nodes. */
-  #slotNear(key: string | undefined): number {
-    const { ring } = this.deps.engine.nodes;
-    const wanted = key === undefined ? [] : ring.replicasOf(key);
-    let slot = this.#lastSlot ?? Math.floor(this.deps.random.unit() * SLOT_COUNT);
-    for (let tries = 0; tries < SLOT_TRIES_MAX; tries += 1) {
-      slot = (slot + 1) % SLOT_COUNT;
-      const replicas = ring.replicasOf(slotKey(slot));
-      if (wanted.every((id, at) => (at === 0 ? replicas[0] === id : replicas.includes(id)))) break;
-    }
-    this.#lastSlot = slot;
-    return slot;
+    const name = opId === undefined ? null : checkName(opId);
+    return { transaction, name, slot: this.#slots.next(this.deps.engine.nodes.ring, transaction, name) };
   }
 
   #send(request: TransactionRequest, options: SnapshotOptions): Promise<Reply> {

@@ -6,6 +6,9 @@ import { sameVersion, type Version } from './version.js';
 /** How long after its creation a replica recovers an intent that nobody waits for (rule T9). */
 export const INTENT_LIFETIME_MS = 5_000;
 
+/** The hold time of an attempt with priority, which exceeds that of every other attempt (rule T16). */
+export const PRIORITY_HOLD_MS = 3_000;
+
 export interface AttemptId {
   readonly time: Micros;
   readonly incarnation: string;

@@ -208,7 +208,7 @@ export class LiveStatsCollector implements LiveSource {
 /** Whether the request is a transaction's step or a node's access to the user list. Neither counts as traffic. */
 function isInternalRequest(request: GetRequest | MutateRequest, origin: Origin): boolean {
   if (origin === 'client') return false;
-  if (request.kind === 'mutate' && isStep(request.operation.mutation)) return true;
+  if (request.kind === 'get' ? request.validation !== undefined : isStep(request.operation.mutation)) return true;
   return request.key === USERS_KEY || slotNumber(request.key) !== undefined;
 }
 

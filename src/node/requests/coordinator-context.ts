@@ -95,6 +95,8 @@ export interface IntentWaiter {
   readonly startedMs: number;
   readonly deadlineMs: number;
   readonly isWrite: boolean;
+  /** Set on a lock with priority: the time of its attempt. It cancels younger attempts (rule T16). */
+  readonly priorityTime?: Micros | undefined;
   /** Runs the request again. `mayBeStale` means that the local record still has the intent after a recovery. */
   resume(mayBeStale: boolean): void;
   timeOut(): void;

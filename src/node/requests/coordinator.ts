@@ -12,6 +12,7 @@ import { ReadBatch } from './read-batch.js';
 import * as refusals from '../../core/refusals.js';
 import { RequestBatcher } from './request-batch.js';
 import { unreachableOf, type CoordinatorContext } from './coordinator-context.js';
+import { reportingFloor } from './floor-report.js';
 import { readLocally } from './local-read.js';
 
 export class Coordinator {
@@ -34,7 +35,8 @@ export class Coordinator {
     return this.#policies.policyState.policy;
   }
 
-  get(pending: PendingRequest<GetRequest>): void {
+  get(asked: PendingRequest<GetRequest>): void {
+    const pending = asked.request.validation === undefined ? asked : reportingFloor(this.#context, asked);
     const { replicas, level, request } = pending;
     const reachable = this.#countReachable(pending);
     const required = requiredReplicas(level, replicas.length);
@@ -71,9 +73,9 @@ export class Coordinator {
     }
   }
 
-  /** Whether a read uses consensus. Reserved keys always do, so the cluster never acts on an uncommitted write. */
-  #isConsistent({ key, level }: PendingRequest): boolean {
-    return isConsensus(this.#policy, level) || isReserved(key);
+  /** Whether a read uses consensus. The cluster's own reads always do, so it never acts on an uncommitted write. */
+  #isConsistent({ key, level, request }: PendingRequest<GetRequest>): boolean {
+    return isConsensus(this.#policy, level) || isReserved(key) || request.validation !== undefined;
   }
 
   /** Tries to add the write to the current batch. Returns false if the write must be executed individually. */

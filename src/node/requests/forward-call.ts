@@ -1,7 +1,7 @@
 /** Forwards a request to its key's first reachable replica that is not stopping (docs/protocol.md rule 25f). */
 import { withoutReservation } from '../../core/reservation.js';
 import { withoutNestedClaim } from '../../core/nested-failure.js';
-import type { Reply } from '../../core/request.js';
+import { withoutValidation, type Reply } from '../../core/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
@@ -36,7 +36,8 @@ export class ForwardCall implements ReplySink, Ticking {
       this.#target = target;
       this.#isLastResort = !links.coordinates(target);
       calls.begins(this);
-      links.forward(target, links.supports(target, 'reservations') ? request : withoutReservation(request), this, 0);
+      const known = links.supports(target, 'validation') ? request : withoutValidation(request);
+      links.forward(target, links.supports(target, 'reservations') ? known : withoutReservation(known), this, 0);
     } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(unsupportedReply(request));
     else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: replicas }));
   }
@@ -59,7 +60,8 @@ export class ForwardCall implements ReplySink, Ticking {
   /** A transaction holds locks while it waits, so it gives up on a replica as soon as the failure detector does. */
   get #isAbandoned(): boolean {
     const { request } = this.#pending;
-    if (request.kind !== 'mutate' || this.#context.links.reachable(this.#target)) return false;
+    if (this.#context.links.reachable(this.#target)) return false;
+    if (request.kind === 'get') return request.validation !== undefined;
     return isTransactional(request.operation.mutation) || isTentative(request.operation.mutation);
   }
 

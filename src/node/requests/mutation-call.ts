@@ -14,8 +14,12 @@ import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 import { includesOwnerWrite } from '../../core/register/owner-path.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { isStep, readsState } from '../../core/register/operation.js';
-import type { Intent } from '../../core/register/intent.js';
+import { PRIORITY_HOLD_MS, type Intent } from '../../core/register/intent.js';
 import { BLOCKED } from '../../core/transaction/transaction-replies.js';
+import { farthestMs } from './replica-distance.js';
+
+/** The time that a write needs after a wait for a transaction, apart from its round trips. */
+const WRITE_MARGIN_MS = 100;
 
 /** One of the write requests that are combined into a single consensus round. */
 interface Member {
@@ -140,9 +144,17 @@ export class MutationCall implements QueuedCall, Ticking {
     const { mutation } = request.operation;
     // The caller reacts with further writes to this key, which must not start inside this call.
     if (mutation.kind === 'lock' && !mutation.waits) return context.clock.defer(() => pending.answer(BLOCKED));
+    const priorityTime =
+      mutation.kind === 'lock' && mutation.holdMs >= PRIORITY_HOLD_MS ? mutation.attempt.time : undefined;
+    // A write that started at its deadline would end as unknown.
+    const reserveMs = Math.min(WRITE_MARGIN_MS + 2 * farthestMs(context, pending.replicas), request.timeoutMs / 4);
     context.intents.add(key, intent, seenAt, {
-      startedMs,
-      deadlineMs,
+      startedMs:
+        priorityTime === undefined
+          ? startedMs
+          : context.clock.monotonicMs() - (context.links.now() - priorityTime) / 1_000,
+      deadlineMs: deadlineMs - reserveMs,
+      priorityTime,
       isWrite: true,
       resume: (mayBeStale) => {
         if (context.ring.isAt(key, pending.replicas)) new MutationCall(context, { ...member, mayBeStale }).start();

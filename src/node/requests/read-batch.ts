@@ -45,7 +45,8 @@ export class ReadBatch extends RequestBatch<ReadRow> {
       return false;
     const { required } = this.plan;
     const weak = state?.weak === true;
-    this.add({ pending, required, record, weak, decided: false, holding: 0, lost: 0, isAnswered: false });
+    const decided = pending.request.validation !== undefined;
+    this.add({ pending, required, record, weak, decided, holding: 0, lost: 0, isAnswered: false });
     return true;
   }
 

@@ -27,6 +27,7 @@ import { valueReply } from '../../core/value-reply.js';
 import { nearestFirst, quorumDistanceMs } from './replica-distance.js';
 import { sameIntent, type Intent } from '../../core/register/intent.js';
 import { slotKey } from '../../core/transaction/slot.js';
+import { BLOCKED } from '../../core/transaction/transaction-replies.js';
 import { readLocally } from './local-read.js';
 
 const READING = 1;
@@ -230,7 +231,9 @@ export class ReadCall implements ReplySink, Ticking {
     this.#isWaiting = true;
     this.#round?.stop();
     context.calls.ends(this);
-    const mayBeStale = context.shapes.mayDegrade || pending.request.allowStale;
+    const { validation, allowStale } = pending.request;
+    if (validation === 'no-wait') return context.clock.defer(() => pending.answer(BLOCKED));
+    const mayBeStale = validation === undefined && (context.shapes.mayDegrade || allowStale);
     if (mayBeStale && !reachesMajority(context, context.ring.replicasOf(slotKey(intent.attempt.slot))))
       return readLocally(context, pending);
     context.intents.add(key, intent, seenAt, {

@@ -28,6 +28,7 @@ interface Read {
 
 export function readReceipt(shapes: ReceiptShapes, pending: PendingRequest, plan: ReadPlan, read: Read): ReceiptShape {
   const { state, expired, holding, answered, rounds } = read;
+  const { request } = pending;
   return pending.receipt(shapes, {
     guarantee: expired ? 'eventual' : guaranteeOf(pending.replicas.length, plan, read),
     answered,
@@ -35,6 +36,7 @@ export function readReceipt(shapes: ReceiptShapes, pending: PendingRequest, plan
     rounds,
     degraded: plan.degraded,
     afterLatencyWrite: plan.consistent && state?.weak === true,
+    decided: request.kind === 'get' && request.validation !== undefined,
   });
 }
 

@@ -16,6 +16,11 @@ export function quorumDistanceMs(context: CoordinatorContext, replicas: readonly
   return farthest === undefined ? 0 : distanceMs(context, farthest);
 }
 
+/** Returns the round-trip time to the farthest of the nodes. */
+export function farthestMs(context: CoordinatorContext, nodes: readonly string[]): number {
+  return Math.max(...nodes.map((id) => distanceMs(context, id)));
+}
+
 /** Returns the round-trip time to the peer, or 0 if the peer is near. */
 export function distanceMs({ links }: CoordinatorContext, peer: string): number {
   const roundTripMs = links.clocks.measured(peer)?.roundTripMs ?? 0;

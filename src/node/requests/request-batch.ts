@@ -21,7 +21,7 @@ export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateR
   readonly required: number;
   /**
    * `weak` is true if the key's state came from a last-writer-wins write. `decided` is true if the request is a
-   * conditional write or has an idempotency key.
+   * conditional write or a transaction's validation, or has an idempotency key.
    */
   readonly weak: boolean;
   readonly decided: boolean;

@@ -40,11 +40,15 @@ export function refusalOf(request: GetRequest | MutateRequest, origin: Origin, c
     if (slotNumber(request.key) === undefined) return refusals.invalid('a transaction must be addressed to a slot');
   } else if (origin === 'client') {
     if (isReserved(request.key)) return refusals.reservedKey();
-    if (request.kind === 'mutate' && (isStep(request.operation.mutation) || isTentative(request.operation.mutation)))
-      return refusals.invalid('only nodes may send the steps of a transaction');
+    if (isTransactionStep(request)) return refusals.invalid('only nodes may send the steps of a transaction');
   }
   if (!(request.timeoutMs > 0)) return refusals.timeout('the request arrived with no time left and nothing was done');
   return request.kind === 'get' || origin === 'self' ? undefined : operationProblem(request, clock);
+}
+
+function isTransactionStep(request: GetRequest | MutateRequest): boolean {
+  if (request.kind === 'get') return request.validation !== undefined;
+  return isStep(request.operation.mutation) || isTentative(request.operation.mutation);
 }
 
 /** Whether a valid request releases a lock or accesses a slot. It is never shed, because other requests wait for it. */

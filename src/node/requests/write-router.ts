@@ -6,7 +6,7 @@ import { countBits, majority, requiredReplicas } from '../../core/level.js';
 import * as refusals from '../../core/refusals.js';
 import { hasPlaceholderId, hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { Micros } from '../../core/register/ballot.js';
-import type { MutateRequest } from '../../core/request.js';
+import { isTransaction, type MutateRequest } from '../../core/request.js';
 import { unreachableOf, type CoordinatorContext } from './coordinator-context.js';
 import { ForwardedWrite, type ForwardingNode } from './forwarded-write.js';
 import type { PendingRequest } from './pending-request.js';
@@ -40,6 +40,8 @@ export class WriteRouter implements ForwardingNode {
     const { context } = this;
     const { request, replicas } = pending;
     if (!isClientConsensusWrite(pending) || replicas.every((id) => distanceMs(context, id) < FAR_MS)) return pending;
+    // A transaction waits for locks as long as it may, so it must know when its caller stops waiting (rule T17).
+    if (isTransaction(request)) return pending;
     const first = replicas.find((id) => id === context.self.node || context.links.reachable(id));
     if (first === undefined) return pending;
     const quorumMs = quorumDistanceMs(context, replicas, quorumSize(pending));

@@ -1,23 +1,20 @@
-/** Repeats lock and commit until a transaction has an outcome (docs/protocol.md rules T4 and T5). */
+/** Repeats lock, validate and commit until a transaction has an outcome (docs/protocol.md rules T4, T5 and T17). */
 import * as refusals from '../../core/refusals.js';
-import type { ErrorReply, MutateReply, MutateRequest, Reply } from '../../core/request.js';
+import type { ErrorReply, MutateReply, MutateRequest, Reply, ValueReply } from '../../core/request.js';
 import type { Attempt } from '../../core/register/intent.js';
 import { commitOf, isPaused, withCommit, type CommitEntry, type StampedKey } from '../../core/transaction/slot.js';
 import { isBlocked, isMismatch } from '../../core/transaction/transaction-replies.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
-import { distanceMs } from '../requests/replica-distance.js';
+import { farthestMs } from '../requests/replica-distance.js';
+import { commitReserveMs, slotRefusal } from './commit-conditions.js';
 import type { InternalCalls } from './internal-calls.js';
-import { lockKeys, type LockItem, type LockReplies } from './lock-round.js';
+import { hasPassedCheck, lockKeys, type LockItem, type LockReplies } from './lock-round.js';
 import type { Releases } from './releases.js';
 import type { Decision, Slots, SlotView } from './slots.js';
+import { inSequence, type Steps } from './transaction-receipt.js';
+import { Validation, type Division, type Verdict } from './validation.js';
 
-const HOLD_MIN_MS = 250;
-const HOLD_MAX_MS = 2_000;
-/** The round trips from a lock to its release, if the keys and the slot are all new. */
-const HOLD_ROUND_TRIPS = 6;
-/** After a conflict, a transaction with at most this many keys waits for all of them. */
-const ORDERED_KEYS_MAX = 4;
 /** After this many failed steps, the client gets the error and can try another node. */
 const FAILURES_MAX = 4;
 const PAUSE_POLL_MS = 25;
@@ -29,57 +26,82 @@ export interface TransactionDeps {
   readonly releases: Releases;
 }
 
-/** An attempt that holds all its locks. */
+/** An attempt that holds all its locks, and has validated its other keys. */
 interface Locked {
   readonly attempt: Attempt;
+  readonly keys: readonly string[];
   readonly entry: CommitEntry;
   readonly decision: Decision;
-  readonly locks: readonly MutateReply[];
+  readonly steps: Steps;
   isSent: boolean;
 }
 
 export abstract class Attempts {
   /** Whether a commit may have reached the slot, so that no later failure is definite (rule 7f). */
   protected mayHaveCommitted = false;
-  readonly #keys: readonly string[];
-  #contended: readonly number[] = [];
+  readonly #validation: Validation;
+  /** When locks and reads must end, so that a commit has time to finish. */
+  readonly #lockDeadlineMs: number;
+  #contended: readonly string[] = [];
+  /** Whether another transaction or a backup has delayed this one. */
+  #wasDelayed = false;
   #attempts = 0;
   #failures = 0;
   /** Whether the local copy of the slot has proved unreliable. */
   #readsSlot = false;
 
-  /** @param items - in key order */
+  /**
+   * @param items - in key order
+   * @param isReadOnly - whether the request has no outcome to record, so that it needs the slot only to confirm locks
+   */
   constructor(
     protected readonly deps: TransactionDeps,
     protected readonly pending: PendingRequest<MutateRequest>,
     protected readonly slot: number,
     private readonly items: readonly LockItem[],
+    protected readonly isReadOnly: boolean,
   ) {
-    this.#keys = items.map(({ key }) => key);
+    const { request, deadlineMs } = pending;
+    this.#validation = new Validation((...args) => this.read(...args), request.hasFirstReads === true);
+    this.#lockDeadlineMs = deadlineMs - (isReadOnly ? 0 : commitReserveMs(deps.context, pending));
   }
 
   /** Returns the operation under which the next attempt commits. */
   protected abstract decision(): Decision;
 
   /** Called when the check of an item has failed. The attempt's locks are already being released. */
-  protected abstract onMismatch(item: number, found: ErrorReply & refusals.Found): void;
+  protected abstract onMismatch(item: number, found: refusals.Found): void;
 
   /** Called with the slot's outcome: a commit, or a failure that an earlier attempt recorded. */
-  protected abstract onDecided(reply: MutateReply | (ErrorReply & refusals.Found), locks: readonly MutateReply[]): void;
+  protected abstract onDecided(reply: MutateReply | (ErrorReply & refusals.Found), earlier: Steps): void;
+
+  /** Called when a read-only request has validated all its keys without a lock. */
+  protected abstract onValidated(reads: Steps): void;
 
   /** Called while all locks are held. Passing an error to `proceed` cancels the attempt. */
-  protected onLocked(_locks: readonly MutateReply[], proceed: (failure?: ErrorReply) => void): void {
+  protected onLocked(
+    _items: readonly LockItem[],
+    _locks: readonly MutateReply[],
+    proceed: (failure?: ErrorReply) => void,
+  ): void {
     proceed();
   }
 
+  protected read(item: LockItem, waits: boolean, done: (reply: ValueReply | ErrorReply) => void): void {
+    this.deps.calls.validate(item, waits, this.#lockDeadlineMs, done);
+  }
+
   protected attempt(): void {
-    const { calls, context } = this.deps;
-    if (calls.timeLeft(this.pending.deadlineMs) === 0)
-      return this.fail(refusals.timeout('other transactions or a backup did not release the keys'));
+    if (this.#isLate) return this.fail(this.#timeout());
+    const division = this.#validation.divide(this.items);
+    if (this.isReadOnly && division.locked.length === 0 && this.items.length > 0) return this.#readTwice(division);
+    const refusal = slotRefusal(this.deps.context, this.pending);
+    if (refusal !== undefined) return this.fail(refusal);
     this.#view((view) => {
       if (view.kind === 'error') return this.retry(view);
-      if (!this.#isPaused(view)) return this.#lock(view.slot.generation);
-      context.clock.setTimer(PAUSE_POLL_MS, () => this.attempt());
+      if (!this.#isPaused(view)) return this.#lock(division, view.slot.generation);
+      this.#wasDelayed = true;
+      this.deps.context.clock.setTimer(PAUSE_POLL_MS, () => this.attempt());
     });
   }
 
@@ -88,7 +110,7 @@ export abstract class Attempts {
     const { calls } = this.deps;
     const { retryable, code } = failure.error;
     this.#failures += 1;
-    const isOver = this.#failures >= FAILURES_MAX || calls.timeLeft(this.pending.deadlineMs) === 0;
+    const isOver = this.#failures >= FAILURES_MAX || this.#isLate;
     if (isOver || !retryable || code === 'OVERLOADED') this.fail(failure);
     else calls.backOff(this.#failures, next);
   }
@@ -98,7 +120,22 @@ export abstract class Attempts {
     if (this.mayHaveCommitted && code !== 'OP_MISMATCH')
       this.pending.answer(definite ? refusals.outcomeUnknown(`the commit was not confirmed: ${message}`) : failure);
     // An unanswered lock changes no value.
-    else this.pending.answer(definite ? failure : refusals.timeout('not enough replicas answered the transaction'));
+    else
+      this.pending.answer(
+        definite && !(code === 'TIMEOUT' && this.#wasDelayed && this.#isLate) ? failure : this.#timeout(),
+      );
+  }
+
+  get #isLate(): boolean {
+    return this.deps.calls.timeLeft(this.#lockDeadlineMs) === 0;
+  }
+
+  #timeout(): ErrorReply {
+    return refusals.timeout(
+      this.#wasDelayed
+        ? 'other transactions or a backup did not release the keys'
+        : 'not enough replicas answered the transaction',
+    );
   }
 
   #view(use: (view: SlotView | ErrorReply) => void): void {
@@ -111,46 +148,93 @@ export abstract class Attempts {
     return isPaused(slot, this.deps.context.links.now());
   }
 
-  #lock(generation: number): void {
-    const { calls, context } = this.deps;
-    const { items, slot, pending } = this;
-    const { time, incarnation } = calls.newId('');
-    const attempt = { time, incarnation, slot, generation };
-    const roundTripMs = Math.max(...pending.replicas.map((id) => distanceMs(context, id)));
-    const holdMs = Math.min(HOLD_MIN_MS * 2 ** this.#attempts + HOLD_ROUND_TRIPS * roundTripMs, HOLD_MAX_MS);
+  /** Rule T11. */
+  #readTwice(division: Division): void {
     this.#attempts += 1;
-    const plan = { attempt, holdMs, items, contended: this.#contended, deadlineMs: pending.deadlineMs };
-    lockKeys(calls, plan, (replies) => {
-      if (replies.every((reply) => reply?.kind === 'mutated')) this.#onLocked(attempt, replies);
-      else this.#onNotLocked(attempt, replies);
+    this.#validation.readFirst(division, (first) => {
+      if (first.kind !== 'valid') return this.#onInvalid(first);
+      this.#validation.validate(division, (second) => {
+        if (second.kind !== 'valid') return this.#onInvalid(second);
+        this.onValidated(inSequence(first.reads, second.reads));
+      });
     });
   }
 
-  #onNotLocked(attempt: Attempt, replies: LockReplies): void {
-    const mayHold = (reply: Reply | undefined): boolean =>
-      reply !== undefined && !isBlocked(reply) && !isMismatch(reply);
-    this.deps.releases.abort(
-      attempt,
-      this.#keys.filter((_, index) => mayHold(replies[index])),
-    );
-    for (const [index, reply] of replies.entries())
-      if (reply !== undefined && isMismatch(reply)) return this.onMismatch(index, reply);
-    const failure = replies.find((reply) => reply?.kind === 'error' && !isBlocked(reply));
-    if (failure !== undefined) return this.retry(failure as ErrorReply);
-    const waitsForAll = replies.length <= ORDERED_KEYS_MAX;
-    this.#contended = [...replies.keys()].filter(
-      (index) => waitsForAll || this.#contended.includes(index) || replies[index]?.kind === 'error',
-    );
+  #lock(division: Division, generation: number): void {
+    const { calls, context, releases } = this.deps;
+    const { slot, pending } = this;
+    const retries = this.#attempts++;
+    // A repeated attempt keeps the age of its transaction (rule T16).
+    const { time, incarnation } =
+      retries === 0 ? calls.newId('') : context.mint.backdated(pending.request.operation.id.time);
+    const attempt = { time, incarnation, slot, generation };
+    const items = division.locked;
+    const roundTripMs = farthestMs(context, pending.replicas);
+    let locks: LockReplies | undefined;
+    let first: Verdict | undefined;
+    const proceed = (): void => {
+      if (locks === undefined || first === undefined) return;
+      if (locks.every(hasPassedCheck)) this.#validate(attempt, division, locks, first);
+      else this.#onNotLocked(items, locks);
+    };
+    const plan = { attempt, retries, roundTripMs, items, contended: this.#contended, deadlineMs: this.#lockDeadlineMs };
+    lockKeys(calls, plan, (replies) => {
+      if (!replies.every(hasPassedCheck)) releases.abort(attempt, heldKeys(items, replies));
+      locks = replies;
+      proceed();
+    });
+    this.#validation.readFirst(division, (verdict) => {
+      first = verdict;
+      proceed();
+    });
+  }
+
+  #onNotLocked(items: readonly LockItem[], replies: LockReplies): void {
+    const refused = replies.filter((reply) => reply !== undefined && !hasPassedCheck(reply)) as ErrorReply[];
+    const mismatch = refused.find(isMismatch);
+    if (mismatch !== undefined) return this.onMismatch(this.items.indexOf(items[replies.indexOf(mismatch)]!), mismatch);
+    const failure = refused.find((reply) => !isBlocked(reply));
+    if (failure !== undefined) return this.retry(failure);
+    const blocked = items.filter((_, at) => replies[at]?.kind === 'error').map(({ key }) => key);
+    this.#contended = [...new Set([...this.#contended, ...blocked])];
+    this.#wasDelayed = true;
     this.attempt();
   }
 
-  #onLocked(attempt: Attempt, locks: readonly MutateReply[]): void {
+  /** A refused increment is reported only if all checks hold, because its amount may come from stale reads. */
+  #validate(attempt: Attempt, division: Division, locks: LockReplies, first: Verdict): void {
+    const { locked } = division;
+    const conclude = (verdict: Verdict): void => {
+      if (verdict.kind === 'valid' && locks.every((lock) => lock?.kind === 'mutated'))
+        return this.#onLocked(attempt, locked, locks, inSequence(locks, verdict.reads));
+      this.deps.releases.abort(attempt, heldKeys(locked, locks));
+      if (verdict.kind !== 'valid') return this.#onInvalid(verdict);
+      const at = locks.findIndex((lock) => lock?.kind === 'error');
+      this.onMismatch(this.items.indexOf(locked[at]!), locks[at] as refusals.Found);
+    };
+    if (first.kind === 'valid') this.#validation.validate(division, conclude);
+    else conclude(first);
+  }
+
+  /** Call without locks. */
+  #onInvalid(verdict: Exclude<Verdict, { kind: 'valid' }>): void {
+    if (verdict.kind === 'error') return this.retry(verdict);
+    if (verdict.kind === 'mismatch') return this.onMismatch(this.items.indexOf(verdict.item), verdict.found);
+    this.#wasDelayed = true;
+    this.#validation.failed();
+    this.#validation.waitFor(verdict.blocked, (next) =>
+      next.kind === 'valid' ? this.attempt() : this.#onInvalid(next),
+    );
+  }
+
+  #onLocked(attempt: Attempt, items: readonly LockItem[], locks: readonly MutateReply[], steps: Steps): void {
+    const keys = items.map(({ key }) => key);
     const writes: StampedKey[] = [];
-    for (const [index, { key, write }] of this.items.entries())
+    for (const [index, { key, write }] of items.entries())
       if (write !== null) writes.push({ key, stamp: locks[index]!.version });
     this.deps.releases.activate(attempt);
-    this.onLocked(locks, (failure) => {
-      const locked = { attempt, entry: { attempt, writes }, decision: this.decision(), locks, isSent: false };
+    this.onLocked(items, locks, (failure) => {
+      const locked = { attempt, keys, entry: { attempt, writes }, decision: this.decision(), steps, isSent: false };
       if (failure === undefined) this.#commit(locked);
       else this.#giveUp(locked, failure);
     });
@@ -166,7 +250,10 @@ export abstract class Attempts {
         this.mayHaveCommitted = true;
         return slots.lookUp(this.slot, decision, deadlineMs, (reply) => this.#onCommitReply(locked, reply));
       }
-      if (view.slot.generation > attempt.generation || this.#isPaused(view)) return this.#giveUp(locked);
+      if (view.slot.generation > attempt.generation) return this.#onCancelled(locked);
+      if (this.#isPaused(view) || (this.#isLate && !this.mayHaveCommitted)) return this.#giveUp(locked);
+      const refusal = slotRefusal(context, this.pending);
+      if (refusal !== undefined) return this.#giveUp(locked, refusal);
       const released = releases.droppable(view);
       locked.isSent = true;
       slots.replace(
@@ -177,8 +264,8 @@ export abstract class Attempts {
         (reply) => {
           if (reply.kind !== 'mutated' || reply.receipt.replayed) return this.#onCommitReply(locked, reply);
           releases.dropped(this.slot, released);
-          releases.complete(this.slot, entry, this.#keys);
-          this.onDecided(reply, locked.locks);
+          releases.complete(this.slot, entry, locked.keys);
+          this.onDecided(reply, locked.steps);
         },
       );
     });
@@ -189,8 +276,8 @@ export abstract class Attempts {
     this.#readsSlot = true;
     if (isBlocked(reply)) return this.#commit(locked);
     if (reply.kind === 'mutated' || isMismatch(reply)) {
-      this.deps.releases.recover(locked.attempt, this.#keys);
-      return this.onDecided(reply, locked.locks);
+      this.deps.releases.recover(locked.attempt, locked.keys);
+      return this.onDecided(reply, locked.steps);
     }
     const failure = reply as ErrorReply;
     if (failure.error.definite) return this.#giveUp(locked, failure);
@@ -200,10 +287,23 @@ export abstract class Attempts {
     else this.#giveUp(locked, failure);
   }
 
-  #giveUp({ attempt, isSent }: Locked, failure?: ErrorReply): void {
-    if (isSent) this.deps.releases.recover(attempt, this.#keys);
-    else this.deps.releases.abort(attempt, this.#keys);
+  /** Validations at older replicas always wait, so two attempts can keep cancelling each other until they lock. */
+  #onCancelled(locked: Locked): void {
+    this.#wasDelayed = true;
+    this.#validation.failed();
+    this.#giveUp(locked);
+  }
+
+  #giveUp({ attempt, keys, isSent }: Locked, failure?: ErrorReply): void {
+    if (isSent) this.deps.releases.recover(attempt, keys);
+    else this.deps.releases.abort(attempt, keys);
     if (failure === undefined) this.attempt();
     else this.retry(failure);
   }
+}
+
+/** Returns the keys that the attempt may have locked. */
+function heldKeys(items: readonly LockItem[], replies: LockReplies): string[] {
+  const mayHold = (reply: Reply | undefined): boolean => reply !== undefined && !isBlocked(reply) && !isMismatch(reply);
+  return items.filter((_, at) => mayHold(replies[at])).map(({ key }) => key);
 }

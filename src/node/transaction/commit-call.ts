@@ -24,9 +24,7 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import { Attempts, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';
 import type { Decision } from './slots.js';
-import { transactionReceipt } from './transaction-receipt.js';
-
-type Steps = readonly Pick<MutateReply, 'receipt' | 'accepted' | 'counter'>[];
+import { transactionReceipt, withoutDecision, type Steps } from './transaction-receipt.js';
 
 /** The record is written before the locks are answered, so a replay cannot claim more than `quorum`. */
 const APPLIED: RecordedOutcome = {
@@ -42,7 +40,7 @@ export class CommitCall extends Attempts {
   readonly #transaction: Transaction;
 
   constructor(deps: TransactionDeps, pending: PendingRequest<MutateRequest>, slot: number, transaction: Transaction) {
-    super(deps, pending, slot, lockItemsOf(pending.request, transaction));
+    super(deps, pending, slot, lockItemsOf(pending.request, transaction), transaction.action === 'validate');
     this.#transaction = transaction;
   }
 
@@ -55,7 +53,7 @@ export class CommitCall extends Attempts {
     return this.#isDecidedByRecord ? this.deps.slots.newDecision(this.slot) : this.pending.request.operation;
   }
 
-  protected onMismatch(index: number, found: ErrorReply & refusals.Found): void {
+  protected onMismatch(index: number, found: refusals.Found & Steps[number]): void {
     const item = this.pending.request.name === null ? index : index - 1;
     if (item < 0) return this.#replayRecord();
     const { existed, version, counter } = found;
@@ -74,6 +72,10 @@ export class CommitCall extends Attempts {
     );
   }
 
+  protected onValidated(reads: Steps): void {
+    this.#answer(APPLIED, withoutDecision(reads), reads, false);
+  }
+
   /** Whether the idempotency record stores every outcome, so that the slot need not deduplicate the operation. */
   get #isDecidedByRecord(): boolean {
     return this.pending.request.name !== null && !this.#isRetriedByCaller;
@@ -89,6 +91,7 @@ export class CommitCall extends Attempts {
 
   /** Keeps every other attempt from committing, or finds that one already has. */
   #recordFailure(outcome: RecordedOutcome, earlier: Steps): void {
+    if (this.isReadOnly) return this.#answer(outcome, withoutDecision(earlier), earlier, false);
     const { slots, calls } = this.deps;
     const { request, deadlineMs } = this.pending;
     const { operation, name } = request;

@@ -1,4 +1,4 @@
-/** Holds the requests that wait for a transaction's lock, in arrival order (docs/protocol.md rule T7). */
+/** Holds the requests that wait for a transaction's lock, in arrival order (docs/protocol.md rules T7 and T16). */
 import { compareBallots, type Ballot } from '../../core/register/ballot.js';
 import { sameIntent, type Intent } from '../../core/register/intent.js';
 import type { RecordStep } from '../replica/record-watcher.js';
@@ -51,7 +51,8 @@ export class IntentWaits implements Ticking {
       const late = locked.waiters.filter(({ deadlineMs }) => nowMs >= deadlineMs);
       if (late.length > 0) locked.waiters = locked.waiters.filter(({ deadlineMs }) => nowMs < deadlineMs);
       for (const waiter of late) waiter.timeOut();
-      if (nowMs < locked.recoverAtMs || locked.isReleased) continue;
+      if (locked.isReleased || locked.recoverAtMs === Infinity) continue;
+      if (nowMs < locked.recoverAtMs && !isPreempted(locked)) continue;
       locked.recoverAtMs = Infinity;
       this.recover(key, locked.intent, () => {
         if (this.#keys.get(key) === locked) this.#resume(key, locked, !locked.isReleased);
@@ -83,4 +84,8 @@ export class IntentWaits implements Ticking {
       }
     }
   }
+}
+
+function isPreempted({ intent, waiters }: LockedKey): boolean {
+  return waiters.some(({ priorityTime = Infinity }) => priorityTime < intent.attempt.time);
 }

@@ -3,7 +3,7 @@ import { exponentialBackoffMs } from '../../core/backoff.js';
 import * as refusals from '../../core/refusals.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { Operation } from '../../core/register/operation.js';
-import type { ErrorReply, Reply, ValueReply } from '../../core/request.js';
+import type { ErrorReply, GetRequest, Reply, ValueReply } from '../../core/request.js';
 import type { Lock, Release } from '../../core/register/intent.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
@@ -24,7 +24,24 @@ export class InternalCalls {
 
   get(key: string, deadlineMs: number, done: (reply: ValueReply | ErrorReply) => void): void {
     const timeoutMs = this.timeLeft(deadlineMs);
-    this.execute({ kind: 'get', key, level: 'QUORUM', allowStale: false, timeoutMs }, (reply) => {
+    this.#read({ kind: 'get', key, level: 'QUORUM', allowStale: false, timeoutMs }, done);
+  }
+
+  /** Reads by rule T14. The reply omits the value of the expected version. */
+  validate(
+    { key, expect }: Pick<Lock, 'expect'> & { readonly key: string },
+    waits: boolean,
+    deadlineMs: number,
+    done: (reply: ValueReply | ErrorReply) => void,
+  ): void {
+    const known = expect === null || expect === 'absent' ? undefined : expect;
+    const validation = waits ? 'wait' : 'no-wait';
+    const timeoutMs = this.timeLeft(deadlineMs);
+    this.#read({ kind: 'get', key, level: 'QUORUM', allowStale: false, known, validation, timeoutMs }, done);
+  }
+
+  #read(request: GetRequest, done: (reply: ValueReply | ErrorReply) => void): void {
+    this.execute(request, (reply) => {
       if (reply.kind !== 'value') return done(reply as ErrorReply);
       const { degraded, level, required, acks, missing } = reply.receipt;
       done(degraded ? refusals.unavailable({ level, required, received: acks, missing }) : reply);

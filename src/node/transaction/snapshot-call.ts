@@ -11,39 +11,23 @@ import { forEachLimited } from '../repair/for-each-limited.js';
 import { serverMicros } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { Attempts, type TransactionDeps } from './attempts.js';
+import type { LockItem } from './lock-round.js';
 import type { Decision } from './slots.js';
-import { transactionReceipt } from './transaction-receipt.js';
-
-/** Bounds the data that a snapshot reads before it finds its values too large. */
-const READS_IN_FLIGHT_MAX = 34;
+import { transactionReceipt, withoutDecision, type Steps } from './transaction-receipt.js';
+import { READS_IN_FLIGHT_MAX } from './validation.js';
 
 export class SnapshotCall extends Attempts {
-  readonly #keys: readonly string[];
   /** The latest read of each key. */
   readonly #reads = new Map<string, ValueReply>();
+  #bytes = 0;
 
   constructor(deps: TransactionDeps, pending: PendingRequest<MutateRequest>, slot: number, { items }: Transaction) {
-    super(
-      deps,
-      pending,
-      slot,
-      items.map(({ key }) => ({ key, expect: null, write: null })),
-    );
-    this.#keys = items.map(({ key }) => key);
+    const unchecked = items.map(({ key }) => ({ key, expect: null, write: null }));
+    super(deps, pending, slot, unchecked, true);
   }
 
   start(): void {
-    if (this.#keys.length === 0) return this.attempt();
-    this.#readAll((first) => {
-      if (!first.every(isComparable)) return this.attempt();
-      this.#readAll((second) => {
-        const isStable = second.every(
-          (read, at) => isComparable(read) && sameVersion(read.version, first[at]!.version),
-        );
-        if (isStable) this.#answer(second[0]!.receipt, first);
-        else this.attempt();
-      });
-    });
+    this.attempt();
   }
 
   /** Each attempt is a new operation, so that only its own commit can confirm its locks. */
@@ -51,65 +35,69 @@ export class SnapshotCall extends Attempts {
     return this.deps.slots.newDecision(this.slot);
   }
 
+  /** Keeps the value, within the limit on a snapshot's size. */
+  protected override read(item: LockItem, waits: boolean, done: (reply: ValueReply | ErrorReply) => void): void {
+    this.#forget(item.key);
+    super.read(item, waits, (reply) => {
+      if (reply.kind === 'error') return done(reply);
+      const problem = valuesProblem('snapshot', this.#bytes + bytesOf(reply));
+      if (problem !== undefined) return done(refusals.invalid(problem));
+      this.#bytes += bytesOf(reply);
+      this.#reads.set(item.key, reply);
+      done(reply);
+    });
+  }
+
   /** Reads the values that have changed. The locks have no pending writes, so these reads do not wait. */
-  protected override onLocked(locks: readonly MutateReply[], proceed: (failure?: ErrorReply) => void): void {
-    const isOutdated = (key: string, at: number): boolean =>
+  protected override onLocked(
+    items: readonly LockItem[],
+    locks: readonly MutateReply[],
+    proceed: (failure?: ErrorReply) => void,
+  ): void {
+    const isOutdated = ({ key }: LockItem, at: number): boolean =>
       locks[at]!.existed === true && !sameVersion(locks[at]!.version, this.#reads.get(key)?.version ?? NO_VERSION);
-    for (const [at, key] of this.#keys.entries()) if (locks[at]!.existed !== true) this.#reads.delete(key);
-    this.#read(this.#keys.filter(isOutdated), (failure) => {
-      if (failure !== undefined || !this.#keys.some(isOutdated)) proceed(failure);
+    for (const [at, item] of items.entries())
+      if (locks[at]!.existed !== true || isOutdated(item, at)) this.#forget(item.key);
+    let failure: ErrorReply | undefined;
+    const read = (item: LockItem, ended: () => void): void => {
+      if (failure !== undefined) return ended();
+      this.read(item, true, (reply) => {
+        if (reply.kind === 'error') failure ??= reply;
+        ended();
+      });
+    };
+    forEachLimited(items.filter(isOutdated), READS_IN_FLIGHT_MAX, read, () => {
+      if (failure !== undefined || !items.some(isOutdated)) proceed(failure);
       else proceed(refusals.timeout('the keys did not stay unchanged, as happens with writes at ONE or under EL,'));
     });
   }
 
-  protected onMismatch(_item: number, found: ErrorReply): void {
-    this.fail(found);
+  protected onMismatch(_item: number, found: refusals.Found): void {
+    this.fail(refusals.conditionFailed(found));
   }
 
-  protected onDecided(reply: MutateReply | ErrorReply, locks: readonly MutateReply[]): void {
-    if (reply.kind === 'mutated') this.#answer(reply.receipt, locks);
+  protected onDecided(reply: MutateReply | ErrorReply, earlier: Steps): void {
+    if (reply.kind === 'mutated') this.#answer(reply.receipt, earlier);
     else this.attempt();
   }
 
-  #readAll(use: (reads: readonly ValueReply[]) => void): void {
-    this.#read(this.#keys, (failure) => {
-      if (failure === undefined) use(this.#keys.map((key) => this.#reads.get(key)!));
-      else this.fail(failure);
-    });
+  protected onValidated(reads: Steps): void {
+    this.#answer(withoutDecision(reads), reads);
   }
 
-  #read(keys: readonly string[], done: (failure: ErrorReply | undefined) => void): void {
-    let failure: ErrorReply | undefined;
-    for (const key of keys) this.#reads.delete(key);
-    let bytes = [...this.#reads.values()].reduce((sum, read) => sum + bytesOf(read), 0);
-    const read = (key: string, ended: () => void): void => {
-      if (failure !== undefined) return ended();
-      this.deps.calls.get(key, this.pending.deadlineMs, (reply) => {
-        if (reply.kind === 'error') failure ??= reply;
-        else {
-          bytes += bytesOf(reply);
-          const problem = valuesProblem('snapshot', bytes);
-          if (problem === undefined) this.#reads.set(key, reply);
-          else failure ??= refusals.invalid(problem);
-        }
-        ended();
-      });
-    };
-    forEachLimited(keys, READS_IN_FLIGHT_MAX, read, () => done(failure));
+  #forget(key: string): void {
+    const read = this.#reads.get(key);
+    if (read !== undefined) this.#bytes -= bytesOf(read);
+    this.#reads.delete(key);
   }
 
-  #answer(last: ReceiptShape, earlier: readonly { readonly receipt: ReceiptShape }[]): void {
+  #answer(last: ReceiptShape, earlier: Steps): void {
     const { context } = this.deps;
     const { pending } = this;
     const values = new Map([...this.#reads].filter(([, { value }]) => value !== null));
     const receipt = transactionReceipt(context, pending, { operation: 'get', last, earlier, replayed: false });
     pending.answer(snapshotPage({ values, receipt, serverMicros: serverMicros(context.clock, pending.startedMs) }));
   }
-}
-
-/** A key without a version may have been created, deleted and collected between two reads. */
-function isComparable({ version, receipt }: ValueReply): boolean {
-  return receipt.guarantee === 'linearizable' && !sameVersion(version, NO_VERSION);
 }
 
 function bytesOf({ value, encoding }: ValueReply): number {

@@ -1,8 +1,12 @@
 import type { OperationKind, ReceiptShape } from '../../core/receipt.js';
+import type { MutateReply } from '../../core/request.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
-interface Steps {
+/** The replies to a transaction's locks and reads. */
+export type Steps = readonly Pick<MutateReply, 'receipt' | 'accepted' | 'counter'>[];
+
+interface ReceiptParts {
   readonly operation: OperationKind;
   /** The receipt of the last step, which supplies the replicas. */
   readonly last: ReceiptShape;
@@ -11,11 +15,26 @@ interface Steps {
   readonly replayed: boolean;
 }
 
+/** Joins two groups of parallel steps. The rounds of the later steps then include those of the earlier ones. */
+export function inSequence(earlier: Steps, later: Steps): Steps {
+  if (later.length === 0) return earlier;
+  const before = Math.max(0, ...earlier.map(({ receipt }) => receipt.rounds));
+  return [
+    ...earlier,
+    ...later.map((step) => ({ ...step, receipt: { ...step.receipt, rounds: before + step.receipt.rounds } })),
+  ];
+}
+
+/** Returns the last step of a request that ends without a decision. It supplies the replicas, and adds no round. */
+export function withoutDecision(reads: Steps): ReceiptShape {
+  return { ...reads.at(-1)!.receipt, rounds: 0 };
+}
+
 /** Combines the receipts of a transaction's steps. The weakest step sets the guarantee. */
 export function transactionReceipt(
   { shapes }: CoordinatorContext,
   { replicas }: PendingRequest,
-  { operation, last, earlier, replayed }: Steps,
+  { operation, last, earlier, replayed }: ReceiptParts,
 ): ReceiptShape {
   let { guarantee, afterLatencyWrite } = last;
   let rounds = 0;

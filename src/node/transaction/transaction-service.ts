@@ -1,5 +1,6 @@
 /** A node's entry point for transactions (docs/protocol.md). */
 import type { MutateRequest } from '../../core/request.js';
+import { SlotChoice, type ChooseSlot } from '../../core/transaction/slot-choice.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 import type { Transaction } from '../../core/register/transaction.js';
 import type { Kv } from '../../ports/kv.js';
@@ -16,6 +17,8 @@ export class TransactionService implements TransactionDeps {
   readonly calls: InternalCalls;
   readonly slots: Slots;
   readonly releases: Releases;
+  /** For callers that do not know the ring. */
+  readonly chooseSlot: ChooseSlot;
 
   /** @param execute - executes an internal request */
   constructor(
@@ -25,6 +28,12 @@ export class TransactionService implements TransactionDeps {
     this.calls = new InternalCalls(context, execute);
     this.slots = new Slots(context, this.calls);
     this.releases = new Releases(context, this.calls, this.slots);
+    const { self, links, random, ring } = context;
+    const choice = new SlotChoice(
+      (id) => id === self.node || links.reachable(id),
+      () => random.unit(),
+    );
+    this.chooseSlot = (transaction, opId) => choice.next(ring, transaction, opId);
   }
 
   /** Coordinates a validated request. This node must be a replica of its slot. */

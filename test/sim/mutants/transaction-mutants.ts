@@ -1,9 +1,11 @@
-/** Planted bugs in transactions (docs/protocol.md rules T1 to T12), each with the scenario that must catch it. */
+/** Planted bugs in transactions (docs/protocol.md rules T1 to T17), each with the scenario that must catch it. */
 import { COMPUTED_WRITE_MUTANTS } from './computed-write-mutants.js';
 import type { Mutant } from './mutant.js';
+import { VALIDATION_MUTANTS } from './validation-mutants.js';
 
 export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string })[] = [
   ...COMPUTED_WRITE_MUTANTS,
+  ...VALIDATION_MUTANTS,
   {
     name: 'an absent key checked without a lock',
     scenario: 'S1',
@@ -236,27 +238,6 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     by: '(false)',
   },
   {
-    name: 'a snapshot from one pass',
-    scenario: 'S10',
-    file: 'node/transaction/snapshot-call',
-    find: 'this.#readAll((second)',
-    by: '((use) => use(first))((second)',
-  },
-  {
-    name: 'a snapshot that compares values',
-    scenario: 'S10',
-    file: 'node/transaction/snapshot-call',
-    find: 'sameVersion(read.version, first[at].version)',
-    by: 'String(read.value) === String(first[at].value)',
-  },
-  {
-    name: 'a snapshot that trusts a key without a version',
-    scenario: 'S10 collected',
-    file: 'node/transaction/snapshot-call',
-    find: '!sameVersion(version, NO_VERSION)',
-    by: 'true',
-  },
-  {
     name: 'a snapshot that trusts a replayed commit',
     scenario: 'S10 replay',
     file: 'node/transaction/snapshot-call',
@@ -267,7 +248,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     name: 'a commit that ignores the pause',
     scenario: 'S11',
     file: 'node/transaction/attempts',
-    find: '|| this.#isPaused(view)',
+    find: 'this.#isPaused(view) ||',
     by: '',
   },
   {

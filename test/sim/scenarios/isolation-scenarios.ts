@@ -1,15 +1,6 @@
 /** Scenarios S1 and S8 to S11: what other transactions, scans, expiry, snapshots and backups see of a transaction. */
 import type { DirectedScenario } from './directed-scenario.js';
-import { BOTH_ZERO } from './transaction-setups.js';
-
-/** n4 replicates neither key. Its snapshot reads x, then y twice while both keys are 1. The last read of x is held. */
-const Y_READ_TWICE = `
-      hold forward:n4>n2
-      s: snapshot x y via n4                => waiting
-      a: atomic x=1 y=1 via n3              => ok linearizable
-      hold forward:n4>n1
-      heal forward:n4>n2
-      run 20ms`;
+import { BOTH_ZERO, Y_READ_TWICE } from './transaction-setups.js';
 
 export const ISOLATION_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -17,6 +8,7 @@ export const ISOLATION_SCENARIOS: readonly DirectedScenario[] = [
     title: "of two transactions that each check that the other's key is absent, one fails",
     text: `
       forwarding on
+      checks locked
       hold lock:n3>n1
       a: atomic x=1 y?absent via n3         => waiting
       b: atomic x?absent y=1 via n1
@@ -31,6 +23,7 @@ export const ISOLATION_SCENARIOS: readonly DirectedScenario[] = [
     name: 'S1 versions',
     title: "of two transactions that each check the version of the other's key, one fails",
     text: `${BOTH_ZERO}
+      checks locked
       hold lock:n3>n1
       a: atomic x=1 y?w via n3              => waiting
       b: atomic x?z y=1 via n1
@@ -64,6 +57,7 @@ export const ISOLATION_SCENARIOS: readonly DirectedScenario[] = [
     name: 'S9',
     title: 'a transaction cannot commit after a read reported its checked value as expired',
     text: `${BOTH_ZERO}
+      checks locked
       e: put x 5 ttl 100ms via n1           => ok linearizable
       hold lock:n3>n2
       a: atomic x?e y=1 via n3              => waiting
@@ -94,8 +88,7 @@ export const ISOLATION_SCENARIOS: readonly DirectedScenario[] = [
     text: `
       nodes 4
       forwarding on
-      w: put y 0 at ALL via n2              => ok linearizable
-      hold lock:n4>n2${Y_READ_TWICE}
+      w: put y 0 at ALL via n2              => ok linearizable${Y_READ_TWICE}
       b: atomic x=absent y=0 via n3
       run 600ms
       b                                     => ok linearizable
@@ -110,6 +103,7 @@ export const ISOLATION_SCENARIOS: readonly DirectedScenario[] = [
     title: 'the commit of an earlier copy of a snapshot does not confirm the locks of a later one',
     text: `
       forwarding on
+      checks locked
       s: snapshot x y via n3                => absent absent linearizable
       hold lock:n3>n2
       s again via n3                        => waiting

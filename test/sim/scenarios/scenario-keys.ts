@@ -36,6 +36,13 @@ export class ScenarioKeys {
     throw new Error('no key has the replicas of x with n2 first');
   }
 
+  /** Returns further keys with the replicas of x, in the same order. */
+  besideX(count: number): string[] {
+    const wanted = this.ring.replicasOf(this.x).join();
+    const keys = Array.from({ length: KEYS_TRIED }, (_, number) => `w${number}`);
+    return keys.filter((key) => this.ring.replicasOf(key).join() === wanted).slice(0, count);
+  }
+
   namesWhere(matches: (key: string) => boolean): string {
     return ['x', 'y'].filter((name) => matches(this.of(name))).join(' ') || 'none';
   }

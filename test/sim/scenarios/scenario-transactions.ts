@@ -5,7 +5,9 @@
  *     a: atomic x?z y?absent via n3     check that x has the version of `z`, and that y has no value
  *     a: atomic x+5 y-1 min 0 via n3    increment both keys; the outcome begins with their sums
  *     ... slot n3,n4,n5                 use a slot whose replicas begin with these nodes
- *     a: try x=1 op-id one via n3       commit as `client.transaction` does
+ *     a: try x=1 op-id one via n3       commit as `client.transaction` does; `validate` if it has no writes
+ *     ... wide                          also delete five keys with the replicas of x
+ *     checks locked                     setting: coordinators lock checked keys too
  *     r: resolve op-id one via n3       look up the outcome of a transaction
  *     s: snapshot x y via n3            read both keys
  *     i: intent x                       remember the intent on the disk of n1
@@ -30,6 +32,7 @@ import { after } from './scenario-parser.js';
 export const INTERNAL_VERBS = ['lock', 'release', 'set-slot'];
 
 const PAUSE_MS = 2_000;
+const DELETION = { value: null, encoding: 'bytes', ttlMs: 0 } as const;
 
 export class ScenarioTransactions {
   readonly #intents = new Map<string, Intent>();
@@ -45,7 +48,7 @@ export class ScenarioTransactions {
   writeOf(words: readonly string[]): { key: string; mutation: Mutation } | undefined {
     const [verb = '', name = ''] = words;
     if (verb === 'lock' || verb === 'release') return { key: this.keys.of(name), mutation: this.#step(verb, words) };
-    if (!['atomic', 'try', 'resolve', 'snapshot', 'set-slot'].includes(verb)) return undefined;
+    if (!['atomic', 'try', 'validate', 'resolve', 'snapshot', 'set-slot'].includes(verb)) return undefined;
     const via = after('via', words) ?? 'n1';
     const key = this.#slotOn(after('slot', words) ?? via);
     if (verb === 'set-slot') return { key, mutation: this.#slotPut(via, key, words) };
@@ -73,6 +76,7 @@ export class ScenarioTransactions {
   #items(words: readonly string[]): TransactionItem[] {
     return words.flatMap((word): TransactionItem[] => {
       const [, name, check, text, by] = /^([xy])(?:\?(\w+))?(?:=(\w+)|([+-]\d+))?$/.exec(word) ?? [];
+      if (word === 'wide') return this.keys.besideX(5).map((key) => ({ key, expect: null, write: DELETION }));
       if (name === undefined) return [];
       const value = text === undefined || text === 'absent' ? null : Buffer.from(text);
       const put = text === undefined ? null : ({ value, encoding: 'bytes', ttlMs: 0 } as const);

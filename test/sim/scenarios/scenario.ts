@@ -58,6 +58,7 @@ import { SimCluster } from '../cluster/sim-cluster.js';
 import { SimSession } from '../cluster/sim-session.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { EPOCH } from '../cluster/sim-clock.js';
+import { withLockedChecks } from './locked-checks.js';
 import { damageStored, describeDamage } from './scenario-damage.js';
 import { describeDisks, describeListing, describeOutcome, describePhases } from './scenario-outcome.js';
 import {
@@ -92,6 +93,10 @@ interface Asked {
  * Runs a script and returns it with the actual outcome after each `=>`. An invariant violation becomes the last line.
  */
 export function runScenario(text: string): string {
+  return text.includes('checks locked') ? withLockedChecks(() => runScript(text)) : runScript(text);
+}
+
+function runScript(text: string): string {
   delayOptimization();
   const lines = text.split('\n').filter((line) => line.trim() !== '');
   const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines), featuresOf(lines));
@@ -174,7 +179,8 @@ class Scenario {
     if (first === 'locked') return this.#transactions.describeLocks();
     if (first === 'marked') return this.#transactions.describeMark(rest[0]!);
     if (first === 'members' || first === 'machines') return describePhases(this.#cluster, first);
-    if (!['policy', 'nodes', 'replicas', 'forwarding', 'first-writes', ''].includes(first)) this.#disturb(first, rest);
+    if (!['policy', 'nodes', 'replicas', 'forwarding', 'first-writes', 'checks', ''].includes(first))
+      this.#disturb(first, rest);
     return '';
   }
 

@@ -21,6 +21,8 @@ import { WRITE_ORDER_SCENARIOS } from './write-order-scenarios.js';
 import { COMMIT_SCENARIOS } from './commit-scenarios.js';
 import { INTENT_SCENARIOS } from './intent-scenarios.js';
 import { ISOLATION_SCENARIOS } from './isolation-scenarios.js';
+import { PROGRESS_SCENARIOS } from './progress-scenarios.js';
+import { VALIDATION_SCENARIOS } from './validation-scenarios.js';
 
 const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -299,6 +301,8 @@ export const TRANSACTION_SCENARIOS: readonly DirectedScenario[] = [
   ...COMMIT_SCENARIOS,
   ...COMPUTED_WRITE_SCENARIOS,
   ...ISOLATION_SCENARIOS,
+  ...VALIDATION_SCENARIOS,
+  ...PROGRESS_SCENARIOS,
   ...INTENT_SCENARIOS,
 ];
 

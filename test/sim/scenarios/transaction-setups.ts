@@ -11,3 +11,12 @@ export const BOTH_ZERO = `
 export const X_UNRELEASED = `${BOTH_ZERO}
       cut release:n3>n1
       a: atomic x=1 y=1 via n3              => ok linearizable`;
+
+/** n4 replicates neither key. Its snapshot reads x, then y twice while both keys are 1. The last read of x is held. */
+export const Y_READ_TWICE = `
+      hold forward:n4>n2
+      s: snapshot x y via n4                => waiting
+      a: atomic x=1 y=1 via n3              => ok linearizable
+      hold forward:n4>n1
+      heal forward:n4>n2
+      run 20ms`;

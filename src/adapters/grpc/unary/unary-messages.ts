@@ -1,5 +1,6 @@
 /** Validates and converts the messages of proto/kv.proto to internal requests, and replies back to messages. */
 import type { Ballot } from '../../../core/register/ballot.js';
+import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
 import type { DecodeBudget } from '../../../core/decode-budget.js';
 import { FRAME_OPERATIONS_MAX, TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
 import { boundProblem, narrowed, restAfter, type KeyRange } from '../../../core/scan/key-range.js';
@@ -64,9 +65,10 @@ export interface UnaryList {
   readonly timeoutMs: number;
 }
 
-/** Chooses the operation ID and write mode for a request without an ID. */
+/** Chooses the operation ID, transaction slot and write mode for a request without an ID. */
 export interface Minter {
   mint(key: string): Ballot;
+  readonly chooseSlot: ChooseSlot;
   formOf(level: Level | null): Form;
 }
 

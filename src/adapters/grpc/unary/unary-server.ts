@@ -1,6 +1,7 @@
 /** Serves the unary calls of proto/kv.proto, which offer the SDK's operations one request at a time. */
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
 import type { Ballot } from '../../../core/register/ballot.js';
+import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { defaultLevel, formOf, type Policy } from '../../../core/policy.js';
 import { requestProblem, type PageReply, type Reply, type Request, type ValueReply } from '../../../core/request.js';
@@ -69,6 +70,7 @@ interface UnaryServerOptions {
   readonly kv: Kv;
   readonly policy: () => Policy;
   readonly mint: (key: string) => Ballot;
+  readonly chooseSlot: ChooseSlot;
   readonly turns: FairScheduler;
   readonly unread: UnreadReplies;
   readonly guard: AuthGuard;
@@ -81,12 +83,12 @@ export class UnaryServer {
   readonly #unread: UnreadReplies;
   readonly #guard: AuthGuard;
 
-  constructor({ kv, policy, mint, turns, unread, guard }: UnaryServerOptions) {
+  constructor({ kv, policy, mint, chooseSlot, turns, unread, guard }: UnaryServerOptions) {
     this.#guard = guard;
     this.#kv = kv;
     this.#turns = turns;
     this.#unread = unread;
-    this.#minter = { mint, formOf: (level) => formOf(policy(), level ?? defaultLevel(policy())) };
+    this.#minter = { mint, chooseSlot, formOf: (level) => formOf(policy(), level ?? defaultLevel(policy())) };
   }
 
   get handlers(): Record<string, UntypedHandleCall> {

@@ -1,5 +1,4 @@
 /** Converts the messages of the unary Commit, Snapshot and ResolveTransaction calls. */
-import { randomInt } from 'node:crypto';
 import { DecodeBudget } from '../../../core/decode-budget.js';
 import { WRITE_RESTARTS_MAX } from '../../../core/defaults.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
@@ -9,7 +8,7 @@ import { makeOperation } from '../../../core/register/operation.js';
 import { formatVersion, NO_VERSION } from '../../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, PageReply, Reply } from '../../../core/request.js';
 import { itemUse, type KeyUse } from '../../../core/required-rights.js';
-import { SLOT_COUNT, slotKey, slotNumber } from '../../../core/transaction/slot.js';
+import { slotKey, slotNumber } from '../../../core/transaction/slot.js';
 import { formatTransactionHandle, parseTransactionHandle } from '../../../core/transaction/transaction-handle.js';
 import { transactionProblem } from '../../../core/transaction-limits.js';
 import { failedKeyOf, snapshotIn } from '../../../core/transaction/transaction-replies.js';
@@ -158,7 +157,7 @@ function requestOf(message: UnaryTransaction, transaction: Transaction, minter: 
   const known = parseTransactionHandle(operationId);
   if (operationId !== '' && known === undefined)
     throw new CodecError('operation_id was not issued for a transaction; leave it empty for a new one');
-  const key = slotKey(known?.slot ?? randomInt(SLOT_COUNT));
+  const key = slotKey(known?.slot ?? minter.chooseSlot(transaction, operationName || null));
   const operation = makeOperation(known?.id ?? minter.mint(key), 'consensus', transaction);
   return {
     kind: 'mutate',

@@ -11,6 +11,7 @@ import { formatVersion } from '../../../../src/core/register/version.js';
 
 /** A node whose policy defaults to last-writer-wins writes. */
 const LATENCY: Minter = {
+  chooseSlot: () => 0,
   mint: () => ({ time: 1_700_000_000_000_000, node: 'n1', incarnation: '00000000000000aa', sub: 0 }),
   formOf: () => 'latency',
 };

@@ -1,0 +1,34 @@
+/** What a commit needs in order to get an answer: a majority of its slot, and time (docs/protocol.md rule T17). */
+import { majority } from '../../core/level.js';
+import type { ErrorReply } from '../../core/request.js';
+import { shortfallOf } from '../requests/consensus-reply.js';
+import { reachesMajority, type CoordinatorContext } from '../requests/coordinator-context.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
+
+/** Covers disks and busy nodes, which round-trip times do not show. */
+const RESERVE_MS = 500;
+const RESERVE_SHARE = 0.2;
+/** A prepare and an accept. */
+const COMMIT_ROUND_TRIPS = 2;
+
+/** Returns how much of a transaction's timeout is kept for its commit, and for the reply to a forwarding node. */
+export function commitReserveMs(context: CoordinatorContext, { request, replicas, source }: PendingRequest): number {
+  const roundsMs = COMMIT_ROUND_TRIPS * quorumDistanceMs(context, replicas, majority(replicas.length));
+  const hopMs = source.origin === 'peer' ? distanceMs(context, source.connection) : 0;
+  return roundsMs + hopMs + Math.min(RESERVE_MS, RESERVE_SHARE * request.timeoutMs);
+}
+
+/** Returns an error if the transaction's slot has no majority. Nobody could recover the locks of its commit. */
+export function slotRefusal(context: CoordinatorContext, pending: PendingRequest): ErrorReply | undefined {
+  if (reachesMajority(context, pending.replicas)) return undefined;
+  const { received, missing } = shortfallOf(context, pending, 0);
+  const required = majority(pending.replicas.length);
+  const message =
+    `the transaction needs ${required} of the replicas that record its commit, and ${received} can be reached; ` +
+    `missing: ${missing.join(', ')}. Nothing was done. Try again, or wait until they are back`;
+  return {
+    kind: 'error',
+    error: { code: 'UNAVAILABLE', message, definite: true, retryable: true, required, received, missing },
+  };
+}

@@ -1,0 +1,151 @@
+/** Confirms by reading that the keys which a transaction does not write held at one instant (rules T14 and T15). */
+import { isIdempotencyRecordKey } from '../../core/idempotency-record.js';
+import type { Found } from '../../core/refusals.js';
+import { compareBallots, isNone, sameBallot } from '../../core/register/ballot.js';
+import { NO_VERSION, sameVersion } from '../../core/register/version.js';
+import { isFound, type ErrorReply, type ValueReply } from '../../core/request.js';
+import { isBlocked } from '../../core/transaction/transaction-replies.js';
+import { forEachLimited } from '../repair/for-each-limited.js';
+import type { LockItem } from './lock-round.js';
+
+/** Bounds the data that a transaction has in flight, and that a snapshot reads before it finds its values too large. */
+export const READS_IN_FLIGHT_MAX = 34;
+/** After this many failed validations, keys are locked. Transactions that write each other's checks could livelock. */
+const FAILURES_BEFORE_LOCKS = 2;
+/** The same for a key that has had no state so far, because its lock leaves a tombstone. */
+const FAILURES_BEFORE_ALL_LOCKS = 4;
+
+/** Reads a key by rule 9. Unless it `waits`, the read is answered as blocked by a pending write. */
+type Read = (item: LockItem, waits: boolean, done: (reply: ValueReply | ErrorReply) => void) => void;
+
+/** What rule T15 compares. */
+type Seen = Pick<ValueReply, 'version' | 'accepted' | 'floor'>;
+
+export type Verdict =
+  | { readonly kind: 'valid'; readonly reads: readonly Pick<ValueReply, 'receipt' | 'accepted'>[] }
+  | { readonly kind: 'mismatch'; readonly item: LockItem; readonly found: Found }
+  /** A key has changed, or has a pending write for which the attempt may not wait. */
+  | { readonly kind: 'changed'; readonly blocked: readonly LockItem[] }
+  | ErrorReply;
+
+/** How one attempt divides a transaction's items. Both lists are in key order. */
+export interface Division {
+  readonly locked: readonly LockItem[];
+  readonly checked: readonly LockItem[];
+}
+
+const NOTHING_READ: Verdict = { kind: 'valid', reads: [] };
+
+/** One validation serves all attempts of a request, so a failed second read is the first read of the next attempt. */
+export class Validation {
+  readonly #seen = new Map<string, Seen>();
+  readonly #changed = new Set<string>();
+  #failures = 0;
+
+  /** @param hasFirstReads - whether the caller got the checked versions from linearizable reads */
+  constructor(
+    private readonly read: Read,
+    private readonly hasFirstReads: boolean,
+  ) {}
+
+  divide(items: readonly LockItem[]): Division {
+    const checked = items.filter((item) => !this.#needsLock(item));
+    return { locked: checked.length === 0 ? items : items.filter((item) => this.#needsLock(item)), checked };
+  }
+
+  /** Counts an attempt that has to be repeated. */
+  failed(): void {
+    this.#failures += 1;
+  }
+
+  /** Makes the first reads. A single key needs none, because its validation is itself one instant. */
+  readFirst({ locked, checked }: Division, done: (verdict: Verdict) => void): void {
+    this.#round(checked.length > 1 ? checked.filter((item) => this.#needsFirstRead(item)) : [], locked, false, done);
+  }
+
+  /** Call after all locks and first reads. */
+  validate({ locked, checked }: Division, done: (verdict: Verdict) => void): void {
+    this.#round(checked, locked, checked.length > 1, done);
+  }
+
+  /** Waits for the pending writes that blocked an attempt. Call after releasing its locks. */
+  waitFor(blocked: readonly LockItem[], done: (verdict: Verdict) => void): void {
+    this.#round(blocked, [], false, done);
+  }
+
+  #needsLock({ key, write }: LockItem): boolean {
+    if (write !== null || this.#failures >= FAILURES_BEFORE_ALL_LOCKS) return true;
+    return this.#failures >= FAILURES_BEFORE_LOCKS && (this.#changed.has(key) || !this.#seen.get(key)?.floor);
+  }
+
+  /** An idempotency record needs to be absent only after the first reads (rule T11). */
+  #needsFirstRead({ key, expect }: LockItem): boolean {
+    if (this.#seen.has(key) || isIdempotencyRecordKey(key)) return false;
+    return !this.hasFirstReads || expect === null || expect === 'absent';
+  }
+
+  #round(
+    items: readonly LockItem[],
+    locked: readonly LockItem[],
+    compares: boolean,
+    done: (verdict: Verdict) => void,
+  ): void {
+    if (items.length === 0) return done(NOTHING_READ);
+    // An attempt waits only while it holds lower keys, which prevents deadlock.
+    const highestLocked = locked.at(-1)?.key ?? '';
+    const verdicts = new Map<LockItem, Verdict>();
+    let isOver = false;
+    const read = (item: LockItem, ended: () => void): void => {
+      if (isOver) return ended();
+      this.read(item, item.key > highestLocked, (reply) => {
+        const verdict = this.#judge(item, reply, compares);
+        verdicts.set(item, verdict);
+        if (verdict.kind === 'changed') this.#changed.add(item.key);
+        else isOver ||= verdict.kind !== 'valid';
+        ended();
+      });
+    };
+    forEachLimited(items, READS_IN_FLIGHT_MAX, read, () =>
+      done(combined(items.flatMap((item) => verdicts.get(item) ?? []))),
+    );
+  }
+
+  #judge(item: LockItem, reply: ValueReply | ErrorReply, compares: boolean): Verdict {
+    if (reply.kind === 'error') return isBlocked(reply) ? { kind: 'changed', blocked: [item] } : reply;
+    if (!isConsistent(reply)) return { kind: 'changed', blocked: [] };
+    const { version, accepted, floor, receipt, serverMicros } = reply;
+    if (!holds(item, reply))
+      return { kind: 'mismatch', item, found: { version, existed: isFound(reply), accepted, receipt, serverMicros } };
+    const first = this.#seen.get(item.key);
+    this.#seen.set(item.key, { version, accepted, floor });
+    if (compares && first !== undefined && !isUnchanged(first, reply)) return { kind: 'changed', blocked: [] };
+    return { kind: 'valid', reads: [{ receipt, accepted }] };
+  }
+}
+
+function combined(verdicts: readonly Verdict[]): Verdict {
+  if (verdicts.every((one) => one.kind === 'valid'))
+    return { kind: 'valid', reads: verdicts.flatMap(({ reads }) => reads) };
+  const final = verdicts.find(({ kind }) => kind === 'mismatch') ?? verdicts.find(({ kind }) => kind === 'error');
+  return final ?? { kind: 'changed', blocked: verdicts.flatMap((one) => (one.kind === 'changed' ? one.blocked : [])) };
+}
+
+/** Whether the read followed rule 9. Under an EL policy, a replica below wire version 13 does not. */
+function isConsistent({ receipt: { guarantee, afterLatencyWrite } }: ValueReply): boolean {
+  return guarantee === 'linearizable' || (guarantee === 'quorum' && afterLatencyWrite);
+}
+
+function holds({ expect }: LockItem, read: ValueReply): boolean {
+  if (expect === null) return true;
+  return expect === 'absent' ? !isFound(read) : isFound(read) && sameVersion(read.version, expect);
+}
+
+/** Rule T15. A key without a version may have been created, deleted and collected between the reads. */
+function isUnchanged(first: Seen, second: Seen): boolean {
+  if (!sameVersion(first.version, second.version)) return false;
+  if (!sameVersion(first.version, NO_VERSION)) return true;
+  if (!sameBallot(first.accepted, second.accepted)) return false;
+  if (!isNone(first.accepted)) return true;
+  if (first.floor === undefined || first.floor.epoch !== second.floor?.epoch) return false;
+  return compareBallots(second.floor.ballot, first.floor.ballot) <= 0;
+}
