@@ -1,9 +1,8 @@
 /** Reads and writes the stored forms of an integer. Replicas must compute identical bytes, so the output is fixed. */
-import type { ValueEncoding } from './state.js';
 
 export interface StoredValue {
   readonly value: Uint8Array;
-  readonly encoding: ValueEncoding;
+  readonly encoding: 'bytes' | 'msgpack';
 }
 
 /** The type that the SDK reads. A `string` or `bytes` holds decimal digits, as the CLI and Redis clients write them. */
