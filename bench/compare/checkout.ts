@@ -16,6 +16,7 @@ export const FULCRUM_GUARANTEES: Guarantees = {
   put: 'synced on two',
   putOnce: 'opId, remembered for 24 hours',
   putBoth: 'strictly serializable',
+  putIfUnchanged: 'strictly serializable',
   get: 'from one replica',
   getLinearizable: 'linearizable',
   page: 'each item linearizable',
@@ -39,6 +40,10 @@ export async function openCheckout(folder: string, nodes = 3, zones?: readonly s
     put: (key, value) => client.put(key, value, { level: 'QUORUM' }),
     putOnce: (key, value, opId) => client.put(key, value, { level: 'QUORUM', opId }),
     putBoth: (first, second, value) => client.atomic().put(first, value).put(second, value).commit(),
+    putIfUnchanged: async (checked) => {
+      const { version } = await client.put(checked, '1');
+      return (key, value) => client.atomic().check(checked, version).put(key, value).commit();
+    },
     get: get('ONE'),
     getLinearizable: get('QUORUM'),
     page: async (range, limit) => {

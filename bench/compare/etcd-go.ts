@@ -22,7 +22,7 @@ const ZIPFIAN_SAMPLES = 2 ** 17;
 
 /** The `request` of bench/etcd-go/main.go. */
 interface Request {
-  readonly call: ComparedName | 'append' | 'put-batch';
+  readonly call: ComparedName | 'append' | 'put-batch' | 'create-checked';
   readonly concurrency: number;
   readonly valueBytes: number;
   readonly count?: number;
@@ -74,6 +74,9 @@ export class EtcdGo implements LoadDriver {
     const load = { concurrency: DEFAULT_CONCURRENCY, valueBytes: DEFAULT_VALUE_BYTES };
     const { operations, errors } = await this.run({ ...load, call: 'append', count: keys, data });
     if (operations < keys) throw new Error(`etcd did not store every key: ${errorCounts(errors).join(', ')}`);
+    const checked = await this.run({ ...load, call: 'create-checked', count: 1 });
+    if (checked.operations < 1)
+      throw new Error(`etcd did not store the checked key: ${errorCounts(checked.errors).join(', ')}`);
   }
 
   async measure({ call, concurrency, warmupMs, measureMs }: MeasureRequest): Promise<Measurement> {

@@ -5,7 +5,7 @@ import type { Store } from './store.js';
 
 /** The parts of `etcd3` that are used here. */
 interface Put {
-  exec(): Promise<unknown>;
+  exec(): Promise<{ readonly header: { readonly revision: string } }>;
 }
 interface Get {
   serializable(isSerializable: boolean): Get;
@@ -21,10 +21,10 @@ interface Client {
   /** Reads are linearizable by default. */
   get(key: string): Get;
   getAll(): GetAll;
-  if(key: string, column: 'Create', comparison: '==' | '>', value: number): Transaction;
+  if(key: string, column: 'Create' | 'Mod', comparison: '==' | '>', value: number): Transaction;
   close(): void;
 }
-type Transaction = Record<'then', (...puts: Put[]) => { commit(): Promise<unknown> }>;
+type Transaction = Record<'then', (...puts: Put[]) => { commit(): Promise<{ readonly succeeded: boolean }> }>;
 
 export const etcd: Peer = {
   name: 'etcd',
@@ -36,6 +36,7 @@ export const etcd: Peer = {
     put: 'synced on two',
     putOnce: 'transaction with a marker key',
     putBoth: 'strictly serializable',
+    putIfUnchanged: 'strictly serializable',
     get: 'serializable, from any member',
     getLinearizable: 'linearizable',
     page: 'linearizable snapshot of each page',
@@ -71,6 +72,16 @@ async function open(load: LoadPackage): Promise<Store> {
       client.if(id, 'Create', '==', 0).then(client.put(id).value('1'), client.put(key).value(value)).commit(),
     putBoth: (first, second, value) =>
       client.if(first, 'Create', '>', 0).then(client.put(first).value(value), client.put(second).value(value)).commit(),
+    putIfUnchanged: async (checked) => {
+      const revision = Number((await client.put(checked).value('1').exec()).header.revision);
+      return async (key, value) => {
+        const { succeeded } = await client
+          .if(checked, 'Mod', '==', revision)
+          .then(client.put(key).value(value))
+          .commit();
+        if (!succeeded) throw new Error('the checked key has changed');
+      };
+    },
     get: { start: (key) => client.get(key).serializable(true).buffer(), valueOf },
     getLinearizable: { start: (key) => client.get(key).buffer(), valueOf },
     page: async ({ from, to }, limit) => {

@@ -9,10 +9,11 @@ import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
 import { workloadNamed } from '../load/workloads.js';
 import { DEFAULT_VALUE_BYTES } from '../plan.js';
 import { LARGE_VALUE_BYTES, PAGE_ITEMS, type ComparedName } from '../load/compared-workloads.js';
-import type { Range, Read, Store } from './store.js';
+import type { Range, Read, Store, Write } from './store.js';
 
 const SCAN_PAGE_ITEMS = 1_000;
 const LARGE_KEYS = 2_000;
+const CHECKED_KEY = 'settings';
 
 const anyResult = (): boolean => true;
 const isTrue = (result: unknown): boolean => result === true;
@@ -26,6 +27,7 @@ export class StoreLoad {
   readonly #zipfian: KeySequence;
   /** Makes new keys and operation IDs unique across rounds. */
   #serial = 0;
+  #putChecked: Write | undefined;
 
   /** @param keys - The number of preloaded keys. */
   constructor(
@@ -41,8 +43,9 @@ export class StoreLoad {
     this.#zipfian = new KeySequence(this.#space, 'zipfian', seed);
   }
 
-  preload(): Promise<void> {
-    return preload(this.#space, (key) => this.#insert(key));
+  async preload(): Promise<void> {
+    await preload(this.#space, (key) => this.#insert(key));
+    this.#putChecked = await this.store.putIfUnchanged?.(CHECKED_KEY);
   }
 
   operations(name: ComparedName): Operations {
@@ -55,6 +58,8 @@ export class StoreLoad {
       'put-new': () => writes(() => put(scatteredKey(this.#serial++), values.next())),
       'put-op-id': () => writes(() => putOnce(keys.next(), values.next(), scatteredKey(this.#serial++))),
       'commit-two': () => writes(() => this.#putBoth()),
+      'commit-checked': () =>
+        writes(() => this.#putChecked!(this.#space.name(this.#serial++ % this.keys), values.next())),
       'put-16k': () => writes(() => put(`large-${this.#random.below(LARGE_KEYS)}`, this.#largeValues.next())),
       'get-quorum': () => this.#reads(getLinearizable!),
       'get-one': () => this.#reads(get),

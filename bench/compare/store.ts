@@ -10,6 +10,8 @@ export interface Store extends AsyncDisposable {
   readonly putOnce: (key: string, value: Uint8Array, id: string) => Promise<unknown>;
   /** Overwrites two keys atomically. */
   readonly putBoth?: (first: string, second: string, value: Uint8Array) => Promise<unknown>;
+  /** Creates the key `checked`. Returns a write that rejects unless that key is unchanged when it commits. */
+  readonly putIfUnchanged?: (checked: string) => Promise<Write>;
   /** The cheapest read, which may be stale. */
   readonly get: Read;
   readonly getLinearizable?: Read;
@@ -19,7 +21,7 @@ export interface Store extends AsyncDisposable {
   readonly scan?: (range: Range) => Promise<number>;
 }
 
-type Write = (key: string, value: Uint8Array) => Promise<unknown>;
+export type Write = (key: string, value: Uint8Array) => Promise<unknown>;
 
 /** The value is extracted in a separate step, so that the benchmark adds no promise to a read. */
 export interface Read {

@@ -17,6 +17,7 @@ const (
 	scannedItemsMax = 100
 	scanPageItems   = 1000
 	largeKeys       = 2000
+	checkedKey      = "settings"
 )
 
 var errWrongAnswer = errors.New("WRONG_ANSWER")
@@ -35,7 +36,9 @@ type workloads struct {
 	client     *etcd.Client
 	valueBytes int
 	appended   atomic.Int64
-	pairs      atomic.Int64
+	commits    atomic.Int64
+	// checkedRevision is the revision that wrote checkedKey.
+	checkedRevision int64
 }
 
 func key(index int) string { return fmt.Sprintf("user-100-%08d", index) }
@@ -58,6 +61,10 @@ func (w *workloads) run(ctx context.Context, call string) error {
 		return w.putOnce(ctx)
 	case "commit-two":
 		return w.putBoth(ctx)
+	case "create-checked":
+		return w.createChecked(ctx)
+	case "commit-checked":
+		return w.putIfUnchanged(ctx)
 	case "get-quorum":
 		return w.read(ctx, rand.IntN(w.Keys), 1)
 	case "get-one":
@@ -110,8 +117,25 @@ func (w *workloads) putOnce(ctx context.Context) error {
 
 func (w *workloads) putBoth(ctx context.Context) error {
 	half, value := w.Keys/2, w.value()
-	first := int(w.pairs.Add(1)) % half
+	first := int(w.commits.Add(1)) % half
 	_, err := w.client.Txn(ctx).Then(etcd.OpPut(key(first), value), etcd.OpPut(key(half+first), value)).Commit()
+	return err
+}
+
+func (w *workloads) createChecked(ctx context.Context) error {
+	reply, err := w.client.Put(ctx, checkedKey, "1")
+	if err == nil {
+		w.checkedRevision = reply.Header.Revision
+	}
+	return err
+}
+
+func (w *workloads) putIfUnchanged(ctx context.Context) error {
+	reply, err := w.client.Txn(ctx).If(etcd.Compare(etcd.ModRevision(checkedKey), "=", w.checkedRevision)).
+		Then(etcd.OpPut(key(int(w.commits.Add(1))%w.Keys), w.value())).Commit()
+	if err == nil && !reply.Succeeded {
+		return errWrongAnswer
+	}
 	return err
 }
 

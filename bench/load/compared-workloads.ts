@@ -17,6 +17,7 @@ export interface Guarantees {
   readonly put: string;
   readonly putOnce: string;
   readonly putBoth?: string;
+  readonly putIfUnchanged?: string;
   readonly get: string;
   readonly getLinearizable?: string;
   readonly page?: string;
@@ -30,6 +31,12 @@ const WORKLOADS = {
   'put-new': { title: 'Insert', concurrency: 256, singleCaller: true, needs: 'put' },
   'put-op-id': { title: 'Idempotent put', concurrency: 256, needs: 'putOnce' },
   'commit-two': { title: 'Two-key commit', concurrency: 256, singleCaller: true, needs: 'putBoth' },
+  'commit-checked': {
+    title: 'Commit with a shared check',
+    concurrency: 256,
+    singleCaller: true,
+    needs: 'putIfUnchanged',
+  },
   'put-16k': { title: 'Put of 16 KiB', concurrency: 16, needs: 'put' },
   'get-quorum': { title: 'Linearizable get', concurrency: 256, singleCaller: true, needs: 'getLinearizable' },
   'get-one': { title: 'Get, may be stale', concurrency: 256, singleCaller: true, needs: 'get' },

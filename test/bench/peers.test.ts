@@ -25,10 +25,10 @@ withPeers('every store runs every workload that it supports, without errors', as
   t.deepEqual(['Fulcrum', 'etcd', 'Redis', 'NATS'].map(unmeasured), [
     [],
     [],
-    ['commit-two', 'get-quorum'],
-    ['commit-two', 'get-quorum', 'page', 'full-scan', 'ycsb-e'],
+    ['commit-two', 'commit-checked', 'get-quorum'],
+    ['commit-two', 'commit-checked', 'get-quorum', 'page', 'full-scan', 'ycsb-e'],
   ]);
-  t.is(compared.slowerRows.length, COMPARED_NAMES.length - 2);
+  t.is(compared.slowerRows.length, COMPARED_NAMES.length - 3);
   for (const row of [...compared.rows, ...compared.slowerRows]) {
     t.true(row.opsPerSecond > 0 && row.p50Ms > 0);
     t.deepEqual(row.errors, {});
