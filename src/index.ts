@@ -86,18 +86,20 @@ export type {
 export type { Lease } from './client/lock/lease.js';
 export type { LockOptions } from './client/lock/lock.js';
 export type { Watcher } from './client/watch/watcher.js';
-export type { WatchedChange, WatchOptions } from './client/watch/watch-options.js';
+export type { DeliveredChange, WatchedChange, WatchOptions } from './client/watch/watch-options.js';
 export type { AtomicOperation } from './client/transaction/atomic.js';
 export type {
+  AtomicIncrementOptions,
   AtomicPutOptions,
   CommitOptions,
   CommitResult,
   SnapshotOptions,
+  SnapshotResults,
   TransactionOptions,
   TransactionRead,
   TransactionResolution,
 } from './client/transaction/types.js';
-export type { Transaction, TransactionCollection } from './client/transaction/transaction.js';
+export type { Transaction, TransactionCollection, TransactionView } from './client/transaction/transaction.js';
 export type { Fate, Resolution } from './client/calls/resolve.js';
 export type { CacheStats } from './client/cache/cache-counters.js';
 export type {

@@ -25,13 +25,13 @@ const WRITES = new Set([
   'increment',
   'lock',
 ]);
-const TRANSACTION_WRITES = new Set(['transaction', 'commit', 'put in a transaction']);
+const TRANSACTION_WRITES = new Set(['transaction', 'commit', 'put in a transaction', 'increment in a transaction']);
 const TRANSACTION_CALLS = new Set([...TRANSACTION_WRITES, 'snapshot', 'resolveTransaction']);
 const TRANSACTION_RISKS: Readonly<Record<string, string>> = {
   expect: 'the condition would not be checked. Use atomic().check, or read the key with tx.get',
   opId: 'a repeated call would be applied again. Pass opId to commit or transaction',
   ttlMs: 'the values would not expire. Set ttlMs on each put',
-  keepExpiry: 'the expiry would be lost. Set ttlMs on each put',
+  keepExpiry: 'the expiry would be lost. Set keepExpiry on each put',
 };
 
 const DATA_CALL_OPTIONS = new Set([
@@ -78,6 +78,7 @@ export function ignoredOptionWarning(call: string, name: string, value: unknown)
 }
 
 function isRedundant(call: string, name: string, value: unknown): boolean {
+  if (name === 'keepExpiry' && value === true && call === 'increment in a transaction') return true;
   if (name === 'level' && value === 'QUORUM' && TRANSACTION_CALLS.has(call)) return true;
   return value === undefined || (call === 'create' && name === 'expect' && value === 'absent');
 }

@@ -8,6 +8,7 @@ import { CURRENT } from './release.js';
 const FOLDER = join(CURRENT.folder, 'test', 'fixtures', 'programs');
 const OPTIONS = {
   strict: true,
+  noUncheckedIndexedAccess: true,
   module: 'NodeNext',
   lib: ['ESNext'],
   types: ['node'],
@@ -15,8 +16,14 @@ const OPTIONS = {
   noEmit: true,
 };
 // The programs are stored as text, so that the project's own compiler and lint settings do not apply to them.
-const PROGRAMS = ['released-reads.txt', 'narrowed-reads.txt', 'released-rows.txt'] as const;
-const [RELEASED, NARROWED, ROWS] = PROGRAMS;
+const PROGRAMS = [
+  'released-reads.txt',
+  'narrowed-reads.txt',
+  'released-rows.txt',
+  'released-transactions.txt',
+  'narrowed-transactions.txt',
+] as const;
+const [RELEASED, NARROWED, ROWS, RELEASED_TRANSACTIONS, NARROWED_TRANSACTIONS] = PROGRAMS;
 
 const project = await projectOf(
   PROGRAMS.map((name) => ({ location: name, language: 'ts', text: readFileSync(join(FOLDER, name), 'utf8') })),
@@ -39,4 +46,12 @@ test('found narrows the value and version of every read, unless the value may be
 
 test('a program that passes database rows to putMany, or reads a PutEntry, still compiles', (t) => {
   t.is(errorsIn(ROWS), '');
+});
+
+test('a program that reassigns or mocks snapshots, changes or transaction views still compiles', (t) => {
+  t.is(errorsIn(RELEASED_TRANSACTIONS), '');
+});
+
+test('deleted narrows a change, a snapshot has a result per key, and check takes scan items', (t) => {
+  t.is(errorsIn(NARROWED_TRANSACTIONS), '');
 });

@@ -1,4 +1,4 @@
-import type { WatchedChange } from '../watch/watch-options.js';
+import type { DeliveredChange, WatchedChange } from '../watch/watch-options.js';
 import type { Watcher } from '../watch/watcher.js';
 
 type Convert<T> = (change: WatchedChange) => Promise<WatchedChange<T>>;
@@ -27,12 +27,12 @@ export class CollectionWatcher<T = unknown> implements AsyncIterableIterator<Wat
     return this.#heldCursor ?? this.#source.cursor;
   }
 
-  next(): Promise<IteratorResult<WatchedChange<T>, undefined>> {
+  next(): Promise<IteratorResult<DeliveredChange<T>, undefined>> {
     return this.#changes.next();
   }
 
   /** Ends the watch. */
-  async return(): Promise<IteratorResult<WatchedChange<T>, undefined>> {
+  async return(): Promise<IteratorResult<DeliveredChange<T>, undefined>> {
     // The source ends first, because a generator queues `return` behind a pending `next`.
     await this.#source.return();
     return this.#changes.return(undefined);

@@ -29,6 +29,7 @@ import {
   type ScanItem,
   type ScanArguments,
 } from '../scan/scan-options.js';
+import { readFrom } from './read-origins.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
@@ -249,7 +250,7 @@ export class Collection<Input = unknown, Output = Input> {
       options?.key === undefined ? this.#range(options) : { ...copyOf(options), key: this.#stored(options.key) };
     return new CollectionWatcher(this.#store.watch(within), async (change) => {
       const value = change.deleted ? undefined : await this.#check.read(change.key, change.value, change.version);
-      return { ...change, key: change.key.slice(this.prefix.length), value };
+      return readFrom(change.key, { ...change, key: change.key.slice(this.prefix.length), value });
     });
   }
 
@@ -259,9 +260,10 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   async #read(key: string, result: GetResult): Promise<GetResult<Output>> {
-    if (!result.found || result.unchanged) return { ...result, key, value: undefined };
-    const value = await this.#check.read(this.#stored(key), result.value, result.version);
-    return { ...result, key, value };
+    const stored = this.#stored(key);
+    const hasValue = result.found && !result.unchanged;
+    const value = hasValue ? await this.#check.read(stored, result.value, result.version) : undefined;
+    return readFrom(stored, { ...result, key, value });
   }
 
   async #write(
@@ -308,7 +310,7 @@ export class Collection<Input = unknown, Output = Input> {
 
   async #item(item: ScanItem): Promise<ScanItem<Output>> {
     const value = await this.#check.read(item.key, item.value, item.version);
-    return { ...item, key: item.key.slice(this.prefix.length), value };
+    return readFrom(item.key, { ...item, key: item.key.slice(this.prefix.length), value });
   }
 }
 

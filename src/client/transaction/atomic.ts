@@ -1,103 +1,110 @@
-import { checkOptions } from '../../core/option-names.js';
 import type { Expectation } from '../../core/register/operation.js';
-import { sameVersion } from '../../core/register/version.js';
-import { TRANSACTION_KEYS_MAX, type TransactionItem, type ValueWrite } from '../../core/register/transaction.js';
-import type { EncodedValue } from '../../ports/value-codec.js';
 import { checkKey, refuse } from '../calls/settings.js';
-import { checkTtl, expectationOf } from '../calls/writes.js';
-import { ATOMIC_PUT, COMMIT, type AtomicPutOptions, type CommitOptions, type CommitResult } from './types.js';
-import type { Warn } from '../../core/warnings.js';
+import { expectationOf } from '../calls/writes.js';
+import { Collection } from '../collections/collection.js';
+import { storedKeyOf } from '../collections/read-origins.js';
+import { SchemaCheck } from '../collections/schema-check.js';
 import type { GetResult } from '../results.js';
+import type { ScanItem } from '../scan/scan-options.js';
+import type { AtomicBuffer } from './atomic-buffer.js';
+import { DELETION } from './key-writes.js';
+import type { AtomicIncrementOptions, AtomicPutOptions, CommitOptions, CommitResult } from './types.js';
+import { incrementOf, putOf } from './write-arguments.js';
 
-export const DELETION: ValueWrite = { value: null, encoding: 'bytes', ttlMs: 0 };
+type Expected = string | Pick<GetResult, 'found' | 'version'> | Pick<ScanItem, 'value' | 'version'>;
 
-type Expected = string | Pick<GetResult, 'found' | 'version'>;
-
-interface AtomicDeps {
-  readonly warn: Warn;
-  encode(value: unknown): EncodedValue;
-  commit(items: readonly TransactionItem[], options: CommitOptions): Promise<CommitResult>;
+interface Scope {
+  readonly storedKey: (key: string) => string;
+  readonly check: SchemaCheck<unknown>;
 }
+
+const ALL_KEYS: Scope = { storedKey: (key) => key, check: new SchemaCheck(undefined) };
 
 /**
  * Collects the checks and writes of one transaction; created by `client.atomic()`. All checks see the state before the
- * transaction, and the last write of a key wins. An invalid argument throws INVALID_ARGUMENT at once.
+ * transaction, and the writes of a key apply in order. An invalid argument throws INVALID_ARGUMENT at once.
  */
-export class AtomicOperation {
-  readonly #items = new Map<string, TransactionItem>();
-  readonly #deps: AtomicDeps;
+export class AtomicOperation<Input = unknown> {
+  readonly #buffer: AtomicBuffer;
+  readonly #scope: Scope;
 
   /** Internal: use `client.atomic()`. */
-  constructor(deps: AtomicDeps) {
-    this.#deps = deps;
+  constructor(buffer: AtomicBuffer, scope: Scope = ALL_KEYS) {
+    this.#buffer = buffer;
+    this.#scope = scope;
   }
 
   /**
    * Requires the key to have a value with the version `expect`, or no value if `expect` is `absent`. The result of a
-   * read stands for whichever of the two it found.
+   * read, or a scan item, stands for whichever of the two it found.
    */
   check(key: string, expect: Expected): this {
-    const item = this.#itemOf(key);
-    const expected = expectationIn(key, expect);
-    if (item.expect !== null && !sameExpectation(item.expect, expected))
-      refuse(`the transaction has two checks of ${JSON.stringify(key)} that cannot both hold`);
-    this.#items.set(key, { key, expect: expected, write: item.write });
+    const stored = this.#scope.storedKey(key);
+    checkKey(stored);
+    this.#buffer.check(stored, expectationIn(stored, expect));
+    const origin =
+      typeof expect === 'object' && 'key' in expect && expect.key === key ? storedKeyOf(expect) : undefined;
+    if (origin !== undefined && origin !== stored) {
+      this.#buffer.invalidate(
+        `the check of ${JSON.stringify(stored)} got a collection's read of ${JSON.stringify(origin)}. ` +
+          'Nothing was sent; check and write that key through atomic().collection(collection), which adds the prefix',
+      );
+    }
     return this;
   }
 
   /** Stores a copy of the value. */
-  put(key: string, value: unknown, options: AtomicPutOptions = {}): this {
-    const ttlMs = ttlOfPut(options, this.#deps.warn);
-    const { expect } = this.#itemOf(key);
-    const { bytes, encoding } = this.#deps.encode(value);
-    this.#items.set(key, { key, expect, write: { value: bytes, encoding, ttlMs } });
+  put(key: string, value: Input, options: AtomicPutOptions = {}): this {
+    const stored = this.#scope.storedKey(key);
+    this.#buffer.write(stored, (deps) => putOf(deps, () => this.#scope.check.written(stored, value), options));
     return this;
   }
 
   delete(key: string): this {
-    const { expect } = this.#itemOf(key);
-    this.#items.set(key, { key, expect, write: DELETION });
+    this.#buffer.write(this.#scope.storedKey(key), () => DELETION);
+    return this;
+  }
+
+  /** Like `client.increment`. The commit returns the sum in `counters`. No schema validates it. */
+  increment(key: string, by = 1, options: AtomicIncrementOptions = {}): this {
+    this.#buffer.write(this.#scope.storedKey(key), (deps) => incrementOf(deps, by, options));
     return this;
   }
 
   /**
-   * Applies all writes if all checks hold, and otherwise none.
+   * Returns a view of the same operation that uses a collection's prefix, type and schema. `commit` on any view commits
+   * the whole operation.
    *
-   * @throws CONDITION_FAILED if a check fails. `error.key` names its key.
+   * @example
+   * const seat = await seats.get('B1');
+   * await client.atomic().increment('sold').collection(seats).check('B1', seat).put('B1', { by: 'ada' }).commit();
+   */
+  collection<In, Out>(collection: Collection<In, Out>): AtomicOperation<In> {
+    if (!(collection instanceof Collection))
+      refuse('atomic().collection takes the result of client.collection(prefix)');
+    return new AtomicOperation(this.#buffer, Collection.internalsOf(collection));
+  }
+
+  /**
+   * Applies all writes if all checks and bounds hold, and otherwise none.
+   *
+   * @throws CONDITION_FAILED if a check fails or a sum is out of bounds. `error.key` names its key, with any prefix.
+   * @throws INVALID_ARGUMENT if an asynchronous schema refuses a value, an incremented value is not an integer, or a
+   * collection's result was checked without the collection's prefix.
    * @throws OUTCOME_UNKNOWN if the transaction may have been applied. Commit again with the same `opId`, or pass
    * `error.operation` to `client.resolveTransaction`.
    */
-  async commit(options: CommitOptions = {}): Promise<CommitResult> {
-    checkOptions('commit', options, COMMIT, this.#deps.warn);
-    return this.#deps.commit([...this.#items.values()], options);
-  }
-
-  #itemOf(key: string): TransactionItem {
-    checkKey(key);
-    const item = this.#items.get(key);
-    if (item === undefined && this.#items.size === TRANSACTION_KEYS_MAX) refuseExtraKey();
-    return item ?? { key, expect: null, write: null };
+  commit(options: CommitOptions = {}): Promise<CommitResult> {
+    return this.#buffer.commit(options);
   }
 }
 
-export function ttlOfPut(options: AtomicPutOptions, warn: Warn): number {
-  checkOptions('put in a transaction', options, ATOMIC_PUT, warn);
-  return checkTtl(options.ttlMs);
-}
-
-export function refuseExtraKey(): never {
-  refuse(`a transaction has at most ${TRANSACTION_KEYS_MAX} keys. Split it`);
-}
-
-function expectationIn(key: string, expect: Expected | null | undefined): Expectation {
+function expectationIn(key: string, expect: string | Partial<GetResult> | null | undefined): Expectation {
   if (typeof expect === 'string') return expectationOf(expect);
   if (typeof expect?.found === 'boolean') return expect.found ? expectationOf(expect.version) : 'absent';
+  if (expect?.version !== undefined && 'value' in expect) return expectationOf(expect.version);
   return refuse(
     `the check of ${JSON.stringify(key)} needs a version, "absent" or the result of a read. ` +
       'A key without a value may have no version, so pass the whole result: check(key, await client.get(key))',
   );
-}
-
-function sameExpectation(a: Expectation, b: Expectation): boolean {
-  return a === 'absent' || b === 'absent' ? a === b : sameVersion(a, b);
 }

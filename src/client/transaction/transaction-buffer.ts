@@ -1,25 +1,34 @@
 /** Holds the reads and writes of one run of a transaction's function. */
-import { TRANSACTION_KEYS_MAX, type ValueWrite, type TransactionItem } from '../../core/register/transaction.js';
+import { isAddition } from '../../core/register/counter.js';
+import { KEEP_EXPIRY } from '../../core/register/operation.js';
+import {
+  TRANSACTION_KEYS_MAX,
+  type ItemWrite,
+  type ValueWrite,
+  type TransactionItem,
+} from '../../core/register/transaction.js';
 import type { Clock } from '../../ports/clock.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { checkKey, refuse } from '../calls/settings.js';
 import { expectationOf } from '../calls/writes.js';
-import { andThen, type MaybePromise } from '../collections/maybe-promise.js';
+import type { MaybePromise } from '../collections/maybe-promise.js';
 import type { Snapshot } from '../update/key-requests.js';
 import { expectedVersion } from '../update/pending-update.js';
-import { DELETION, refuseExtraKey, ttlOfPut } from './atomic.js';
-import type { AtomicPutOptions, TransactionRead } from './types.js';
+import { appendWrite, applyWrites, DELETION, singleWrite, type KeyWrites } from './key-writes.js';
+import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
+import { incrementOf, putOf, refuseExtraKey, type Validate } from './write-arguments.js';
 
 interface BufferedKey {
   read?: Promise<Snapshot>;
   /** A promise if an asynchronous schema validates the value. */
-  write?: MaybePromise<ValueWrite>;
+  writes?: MaybePromise<KeyWrites>;
+  /** The combination of `writes`, set by `finish`. */
+  write?: ItemWrite;
 }
 
 export class TransactionBuffer {
   readonly #keys = new Map<string, BufferedKey>();
-  readonly #validations: Promise<unknown>[] = [];
   /** One promise per call of `get`, which resolves when the call ends. */
   readonly #gets: Promise<void>[] = [];
   #phase: 'running' | 'returned' | 'ended' = 'running';
@@ -43,29 +52,23 @@ export class TransactionBuffer {
   }
 
   async #get(key: string): Promise<TransactionRead> {
-    const buffered = this.#use(key);
+    const { writes } = this.#use(key);
     const { encoded, version, expiresAtMs } =
-      buffered.write === undefined ? await (buffered.read ??= this.read(key)) : stateAfter(await buffered.write);
+      writes === undefined ? await this.#readOnce(key) : stateAfter(await this.#valueAfter(key, writes));
     if (encoded === undefined) return { key, found: false, value: undefined, version: undefined, expiresAtMs };
     return { key, found: true, value: this.deps.codec.decode(encoded.bytes, encoded.encoding), version, expiresAtMs };
   }
 
-  put(key: string, validate: () => MaybePromise<{ readonly stored: unknown }>, options: AtomicPutOptions): void {
-    const { dispatch } = this.deps;
-    const buffered = this.#useForWrite(key);
-    const ttlMs = ttlOfPut(options, dispatch.warn);
-    buffered.write = andThen(validate(), ({ stored }): ValueWrite => {
-      const { bytes, encoding } = dispatch.encode(stored);
-      return { value: bytes, encoding, ttlMs };
-    });
-    if (!(buffered.write instanceof Promise)) return;
-    this.#validations.push(buffered.write);
-    // `finish` reports the error.
-    buffered.write.catch(() => undefined);
+  put(key: string, validate: Validate, options: AtomicPutOptions): void {
+    this.#write(key, () => putOf(this.deps.dispatch, validate, options));
   }
 
   delete(key: string): void {
-    this.#useForWrite(key).write = DELETION;
+    this.#write(key, () => DELETION);
+  }
+
+  increment(key: string, by: number, options: AtomicIncrementOptions): void {
+    this.#write(key, () => incrementOf(this.deps.dispatch, by, options));
   }
 
   /** Refuses further reads and writes. */
@@ -76,21 +79,21 @@ export class TransactionBuffer {
   /**
    * Called when the function has returned. Waits for its remaining reads and for the code that they resume, and rejects
    * if that code writes: it may also have thrown unnoticed, so its writes cannot be taken as complete. Also rejects if an
-   * asynchronous schema has refused a written value.
+   * asynchronous schema has refused a written value, or if an increment is known to be refused.
    */
   async finish(): Promise<void> {
     if (this.#phase === 'running') this.#phase = 'returned';
-    await Promise.all(this.#validations);
     while (this.#gets.length > 0) {
       await Promise.all(this.#gets.splice(0));
       await new Promise<void>((resolve) => this.deps.clock.defer(resolve));
     }
+    for (const [key, buffered] of this.#keys) {
+      const { writes } = buffered;
+      if (writes !== undefined)
+        buffered.write = singleWrite(key, await writes) ?? (await this.#valueAfter(key, writes));
+    }
     this.end();
-    if (this.#lateKey === undefined) return;
-    refuse(
-      `the transaction's function returned before it wrote ${JSON.stringify(this.#lateKey)}. Nothing was written by ` +
-        'this call; await all work that uses `tx`, for example with for…of or Promise.all instead of forEach',
-    );
+    if (this.#lateKey !== undefined) refuseLateWrite(this.#lateKey);
   }
 
   /** Rejects if a read failed, even if the function caught the error, because that key cannot be checked. */
@@ -98,16 +101,31 @@ export class TransactionBuffer {
     const items: TransactionItem[] = [];
     for (const [key, buffered] of this.#keys) {
       const expect = buffered.read === undefined ? null : expectationOf(expectedVersion(await buffered.read));
-      const write = withWrites ? ((await buffered.write) ?? null) : null;
+      const write = withWrites ? (buffered.write ?? null) : null;
       if (expect !== null || write !== null) items.push({ key, expect, write });
     }
     return items;
   }
 
+  #readOnce(key: string): Promise<Snapshot> {
+    return (this.#use(key).read ??= this.read(key));
+  }
+
+  /** Reads the key only if its first write is an increment. */
+  async #valueAfter(key: string, pending: MaybePromise<KeyWrites>): Promise<ValueWrite> {
+    const writes = await pending;
+    const [first, ...rest] = writes;
+    if (!isAddition(first)) return applyWrites(key, first, rest);
+    const { encoded } = await this.#readOnce(key);
+    const stored = encoded && { value: encoded.bytes, encoding: encoded.encoding, ttlMs: KEEP_EXPIRY };
+    return applyWrites(key, stored ?? DELETION, writes);
+  }
+
   /** A late write does not throw, because nobody awaits its caller: the rejection would end the process. */
-  #useForWrite(key: string): BufferedKey {
+  #write(key: string, build: () => MaybePromise<ItemWrite>): void {
     if (this.#phase === 'returned') this.#lateKey ??= key;
-    return this.#use(key);
+    const buffered = this.#use(key);
+    if (this.#phase === 'running') buffered.writes = appendWrite(buffered.writes, build());
   }
 
   #use(key: string): BufferedKey {
@@ -119,6 +137,13 @@ export class TransactionBuffer {
     if (buffered === undefined) this.#keys.set(key, (buffered = {}));
     return buffered;
   }
+}
+
+function refuseLateWrite(key: string): never {
+  refuse(
+    `the transaction's function returned before it wrote ${JSON.stringify(key)}. Nothing was written by this call; ` +
+      'await all work that uses `tx`, for example with for…of or Promise.all instead of forEach',
+  );
 }
 
 function stateAfter({ value, encoding }: ValueWrite): Pick<Snapshot, 'encoded' | 'version' | 'expiresAtMs'> {

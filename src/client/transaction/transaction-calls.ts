@@ -4,9 +4,16 @@ import type { Engine } from '../calls/engine.js';
 import type { Settings } from '../calls/settings.js';
 import { KeyCalls, type KeyCallsDeps } from '../key-calls.js';
 import type { ReadResult } from '../results.js';
+import { AtomicBuffer } from './atomic-buffer.js';
 import { AtomicOperation } from './atomic.js';
 import { Transactions } from './transactions.js';
-import type { SnapshotOptions, TransactionOptions, TransactionResolution } from './types.js';
+import type {
+  SnapshotKeys,
+  SnapshotOptions,
+  SnapshotResults,
+  TransactionOptions,
+  TransactionResolution,
+} from './types.js';
 import { TransactionRunner } from './transaction-runner.js';
 import type { Transaction } from './transaction.js';
 
@@ -59,7 +66,7 @@ export abstract class TransactionCalls extends KeyCalls {
    * await client.atomic().check('email/ada', 'absent').put('email/ada', 1).put('user/1', { name: 'Ada' }).commit();
    */
   atomic(): AtomicOperation {
-    return new AtomicOperation(this.#transactions);
+    return new AtomicOperation(new AtomicBuffer(this.#transactions));
   }
 
   /**
@@ -69,7 +76,17 @@ export abstract class TransactionCalls extends KeyCalls {
    * @example
    * const [from, to] = await client.snapshot<number>(['account/1', 'account/2']);
    */
-  snapshot<T = unknown>(keys: readonly string[], options: SnapshotOptions = {}): Promise<ReadResult<T>[]> {
+  // One overload per length, because TypeScript infers no further type argument once the caller has given T.
+  snapshot<T = unknown>(keys: SnapshotKeys<8>, options?: SnapshotOptions): Promise<SnapshotResults<T, 8>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<7>, options?: SnapshotOptions): Promise<SnapshotResults<T, 7>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<6>, options?: SnapshotOptions): Promise<SnapshotResults<T, 6>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<5>, options?: SnapshotOptions): Promise<SnapshotResults<T, 5>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<4>, options?: SnapshotOptions): Promise<SnapshotResults<T, 4>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<3>, options?: SnapshotOptions): Promise<SnapshotResults<T, 3>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<2>, options?: SnapshotOptions): Promise<SnapshotResults<T, 2>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<1>, options?: SnapshotOptions): Promise<SnapshotResults<T, 1>>;
+  snapshot<T = unknown>(keys: readonly string[], options?: SnapshotOptions): Promise<ReadResult<T>[]>;
+  snapshot<T>(keys: readonly string[], options: SnapshotOptions = {}): Promise<ReadResult<T>[]> {
     return this.#transactions.snapshot(keys, options) as Promise<ReadResult<T>[]>;
   }
 

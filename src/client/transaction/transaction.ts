@@ -1,14 +1,21 @@
 /** The objects through which the function of `client.transaction` reads and writes. */
 import { refuse } from '../calls/settings.js';
 import { Collection } from '../collections/collection.js';
+import { readFrom } from '../collections/read-origins.js';
 import type { TransactionBuffer } from './transaction-buffer.js';
-import type { AtomicPutOptions, TransactionRead } from './types.js';
+import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
 
 /** A collection's keys within a transaction. Keys have no prefix, and the collection's schema validates the values. */
 export interface TransactionCollection<Input = unknown, Output = Input> {
   get(key: string): Promise<TransactionRead<Output>>;
   put(key: string, value: Input, options?: AtomicPutOptions): void;
   delete(key: string): void;
+}
+
+/** The result of `tx.collection`. A separate type, because applications implement {@link TransactionCollection}. */
+export interface TransactionView<Input = unknown, Output = Input> extends TransactionCollection<Input, Output> {
+  /** The schema does not validate the sum. Use `min` and `max`. */
+  increment(key: string, by?: number, options?: AtomicIncrementOptions): void;
 }
 
 /** One attempt of `client.transaction`. Use it only until the function returns. */
@@ -20,12 +27,12 @@ export class Transaction {
     this.#buffer = buffer;
   }
 
-  /** Returns this transaction's last write of the key, or else the value that it first read, at QUORUM. */
+  /** Returns the value after this transaction's writes so far. The key is read at most once, at QUORUM. */
   get<T = unknown>(key: string): Promise<TransactionRead<T>> {
     return this.#buffer.get(key, (read) => read as TransactionRead<T>);
   }
 
-  /** Buffers a copy of the value until the commit. It does not expire unless `ttlMs` is set. */
+  /** Buffers a copy of the value until the commit. It does not expire unless `ttlMs` or `keepExpiry` is set. */
   put(key: string, value: unknown, options: AtomicPutOptions = {}): void {
     this.#buffer.put(key, () => ({ stored: value }), options);
   }
@@ -36,23 +43,35 @@ export class Transaction {
   }
 
   /**
+   * Buffers an addition that does not read the key, so other writes to it cause no conflict. If `client.increment`
+   * would refuse it, the transaction fails with the same error and is not retried.
+   *
+   * @example
+   * tx.increment('stock/book', -1, { min: 0 });
+   */
+  increment(key: string, by = 1, options: AtomicIncrementOptions = {}): void {
+    this.#buffer.increment(key, by, options);
+  }
+
+  /**
    * Returns a view of a collection whose reads and writes belong to this transaction.
    *
    * @example
    * const { value: user } = await tx.collection(users).get('1');
    */
-  collection<Input, Output>(collection: Collection<Input, Output>): TransactionCollection<Input, Output> {
+  collection<Input, Output>(collection: Collection<Input, Output>): TransactionView<Input, Output> {
     if (!(collection instanceof Collection)) refuse('tx.collection takes the result of client.collection(prefix)');
     const { storedKey, check } = Collection.internalsOf(collection);
     const buffer = this.#buffer;
     return {
       get: (key) =>
         buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {
-          if (!read.found) return { ...read, key };
-          return { ...read, key, value: await check.read(read.key, read.value, read.version) };
+          if (!read.found) return readFrom(read.key, { ...read, key });
+          return readFrom(read.key, { ...read, key, value: await check.read(read.key, read.value, read.version) });
         }),
       put: (key, value, options = {}) =>
         buffer.put(storedKey(key), () => check.written(storedKey(key), value), options),
+      increment: (key, by, options) => this.increment(storedKey(key), by, options),
       delete: (key) => buffer.delete(storedKey(key)),
     };
   }

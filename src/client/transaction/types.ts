@@ -1,11 +1,25 @@
 /** The options and results of transactions. */
 import type { OptionNames } from '../../core/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
-import { RESOLVE, type CallOptions } from '../calls/options.js';
+import { RESOLVE, type CallOptions, type IncrementOptions } from '../calls/options.js';
 import type { Resolution } from '../calls/resolve.js';
+import type { ReadResult } from '../results.js';
 
 /** Transactions always run at QUORUM, so they take no `level`. */
 export type SnapshotOptions = Omit<CallOptions, 'level'>;
+
+type Tuple<T, Length, Built extends T[] = []> = Built['length'] extends Length
+  ? Built
+  : Tuple<T, Length, [...Built, T]>;
+
+/** At least `Length` keys. */
+export type SnapshotKeys<Length> = readonly [...Tuple<string, Length>, ...string[]];
+
+/**
+ * The tuple makes the first `Length` results defined under `noUncheckedIndexedAccess`. The array lets a program assign
+ * other results to the same variable, or mock the call.
+ */
+export type SnapshotResults<T, Length> = [...Tuple<ReadResult<T>, Length>, ...ReadResult<T>[]] | ReadResult<T>[];
 
 export interface CommitOptions extends SnapshotOptions {
   /** An idempotency key. For 24 hours, any process that repeats the commit gets the first outcome. */
@@ -36,7 +50,11 @@ export type TransactionRead<T = unknown> = {
 export interface AtomicPutOptions {
   /** The value's lifetime in milliseconds. Default: it does not expire. */
   readonly ttlMs?: number | undefined;
+  /** Keeps the expiry of the value that the put replaces, if there is one. Cannot be combined with `ttlMs`. */
+  readonly keepExpiry?: boolean | undefined;
 }
+
+export type AtomicIncrementOptions = Pick<IncrementOptions, 'min' | 'max' | 'ttlMs'>;
 
 export interface CommitResult {
   /** Has no `version`, because each key gets its own. */
@@ -49,4 +67,5 @@ export type TransactionResolution = Pick<Resolution, 'outcome' | 'receipt' | 're
 
 export const COMMIT: OptionNames<CommitOptions> = { ...RESOLVE, opId: true };
 export const TRANSACTION: OptionNames<TransactionOptions> = { ...COMMIT, attempts: true, onReceipt: true };
-export const ATOMIC_PUT: OptionNames<AtomicPutOptions> = { ttlMs: true };
+export const ATOMIC_PUT: OptionNames<AtomicPutOptions> = { ttlMs: true, keepExpiry: true };
+export const ATOMIC_INCREMENT: OptionNames<AtomicIncrementOptions> = { min: true, max: true, ttlMs: true };

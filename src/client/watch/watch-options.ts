@@ -38,13 +38,17 @@ export function watchedRange({ key, prefix, from, to }: WatchOptions): KeyRange 
   return { from: key, to: keyAfter(key), reverse: false };
 }
 
-export interface WatchedChange<T = unknown> {
+/** A change as a watch delivers it. If `deleted` is false, `value` and `version` are defined. */
+export type DeliveredChange<T = unknown> = WatchedChange<T, true> | WatchedChange<T, false>;
+
+// As in GetResult, `Deleted` appears only as a checked type, so a plain WatchedChange<T> is assignable to both forms.
+export interface WatchedChange<T = unknown, Deleted extends boolean = boolean> {
   readonly key: string;
   /** A private copy of the value, or undefined if the key was deleted or has expired. */
-  readonly value: T | undefined;
+  readonly value: Deleted extends true ? T | undefined : T;
   /** The opaque version, as returned by `get`. Undefined if the key's tombstone has been purged. */
-  readonly version: string | undefined;
-  readonly deleted: boolean;
+  readonly version: Deleted extends true ? string | undefined : string;
+  readonly deleted: Deleted extends true ? true : false;
   /** The expiry time in Unix milliseconds on the cluster's clock. Undefined if there is no TTL or no value. */
   readonly expiresAtMs: number | undefined;
   /**

@@ -16,7 +16,7 @@ import { ChangeStreams } from './change-streams.js';
 import type { SharedReads } from './shared-reads.js';
 import { ChangeDeduplicator, type ReadOutcome } from './change-deduplicator.js';
 import { CURSOR_LIFETIME_MS, type DatedCursor, type WatchCursors } from './watch-cursors.js';
-import type { WatchedChange } from './watch-options.js';
+import type { DeliveredChange, WatchedChange } from './watch-options.js';
 
 /** Backpressure: the streams are paused while more than this many changed keys await delivery. */
 const WAITING_MAX = 10_000;
@@ -141,12 +141,12 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     return this.#nodes.heardAtMs ?? this.#startedAtMs;
   }
 
-  next(): Promise<IteratorResult<WatchedChange<T>, undefined>> {
+  next(): Promise<IteratorResult<DeliveredChange<T>, undefined>> {
     return this.#changes.next();
   }
 
   /** Ends the watch. */
-  return(): Promise<IteratorResult<WatchedChange<T>, undefined>> {
+  return(): Promise<IteratorResult<DeliveredChange<T>, undefined>> {
     this.#stop();
     return this.#changes.return(undefined);
   }

@@ -1,0 +1,94 @@
+/** Holds the checks and writes that an `atomic()` operation and its collection views share. Keys have their prefix. */
+import { checkOptions } from '../../core/option-names.js';
+import { isAddition } from '../../core/register/counter.js';
+import type { Expectation } from '../../core/register/operation.js';
+import { decodeInteger } from '../../core/register/stored-integer.js';
+import { TRANSACTION_KEYS_MAX, type ItemWrite, type TransactionItem } from '../../core/register/transaction.js';
+import { sameVersion } from '../../core/register/version.js';
+import { captureOptions } from '../calls/copy-arguments.js';
+import { checkKey, refuse } from '../calls/settings.js';
+import { allOf, andThen, type MaybePromise } from '../collections/maybe-promise.js';
+import { appendWrite, singleWrite, type KeyWrites } from './key-writes.js';
+import { COMMIT, type CommitOptions, type CommitResult } from './types.js';
+import { refuseExtraKey, type WriteDeps } from './write-arguments.js';
+
+interface AtomicDeps extends WriteDeps {
+  commit(items: readonly TransactionItem[], options: CommitOptions): Promise<CommitResult>;
+}
+
+interface BufferedKey {
+  readonly key: string;
+  readonly expect: Expectation | null;
+  readonly writes: MaybePromise<KeyWrites> | undefined;
+  readonly endsWithIncrement: boolean;
+}
+
+export class AtomicBuffer {
+  readonly #keys = new Map<string, BufferedKey>();
+  #problem: string | undefined;
+
+  constructor(private readonly deps: AtomicDeps) {}
+
+  check(key: string, expect: Expectation): void {
+    const buffered = this.#bufferedOf(key);
+    if (buffered.expect !== null && !sameExpectation(buffered.expect, expect))
+      refuse(`the transaction has two checks of ${JSON.stringify(key)} that cannot both hold`);
+    this.#keys.set(key, { ...buffered, expect });
+  }
+
+  /** `build` runs only if the key is acceptable. */
+  write(key: string, build: (deps: WriteDeps) => MaybePromise<ItemWrite>): void {
+    const { expect, writes } = this.#bufferedOf(key);
+    const write = build(this.deps);
+    this.#keys.set(key, { key, expect, writes: appendWrite(writes, write), endsWithIncrement: isAddition(write) });
+  }
+
+  /** Makes the commit fail with INVALID_ARGUMENT. */
+  invalidate(problem: string): void {
+    this.#problem ??= problem;
+  }
+
+  async commit(options: CommitOptions): Promise<CommitResult> {
+    checkOptions('commit', options, COMMIT, this.deps.warn);
+    if (this.#problem !== undefined) refuse(this.#problem);
+    const [keys, captured] = [[...this.#keys.values()], captureOptions(options, COMMIT)];
+    const validated = allOf(keys.map(({ writes }) => writes));
+    return andThen(validated, async (writes) => {
+      const items = keys.map(({ key, expect }, at) => ({ key, expect, write: writeOf(key, writes[at]) }));
+      const counters = items.filter((_, at) => keys[at]!.endsWithIncrement);
+      return withLocalSums(await this.deps.commit(items, captured), counters);
+    });
+  }
+
+  #bufferedOf(key: string): BufferedKey {
+    checkKey(key);
+    const buffered = this.#keys.get(key);
+    if (buffered === undefined && this.#keys.size === TRANSACTION_KEYS_MAX) refuseExtraKey();
+    return buffered ?? { key, expect: null, writes: undefined, endsWithIncrement: false };
+  }
+}
+
+function writeOf(key: string, writes: KeyWrites | undefined): ItemWrite | null {
+  if (writes === undefined) return null;
+  return (
+    singleWrite(key, writes) ??
+    refuse(
+      `the increment of ${JSON.stringify(key)} cannot be combined with the key's later writes without reading it. ` +
+        'Nothing was sent; write the key once, or use client.transaction',
+    )
+  );
+}
+
+/** An increment that follows a put or a delete is sent as a put, so the node reports no sum for it. */
+function withLocalSums(result: CommitResult, counters: readonly TransactionItem[]): CommitResult {
+  const sums = counters.flatMap(({ key, write }): [string, number][] => {
+    if (isAddition(write) || write?.value == null) return [];
+    return [[key, decodeInteger({ value: write.value, encoding: write.encoding })!.integer]];
+  });
+  if (sums.length === 0 || result.receipt.replayed) return result;
+  return { ...result, counters: { ...result.counters, ...Object.fromEntries(sums) } };
+}
+
+function sameExpectation(a: Expectation, b: Expectation): boolean {
+  return a === 'absent' || b === 'absent' ? a === b : sameVersion(a, b);
+}
