@@ -117,7 +117,7 @@ export class PendingTransaction {
     });
   }
 
-  /** Returns the error of a failed check, and throws any other. */
+  /** Returns the error of a failed check, and throws any other. A refused increment is final. */
   async #commit(items: readonly TransactionItem[], run: number): Promise<Receipt | FulcrumError | undefined> {
     const { clock, transactions } = this.context;
     const { opId, signal } = this.plan;
@@ -134,7 +134,8 @@ export class PendingTransaction {
     try {
       return (await transactions.commit(items, { opId, signal, timeoutMs }, action, areLinearizable)).receipt;
     } catch (error) {
-      if (error instanceof FulcrumError && error.code === 'CONDITION_FAILED') return error;
+      if (error instanceof FulcrumError && error.code === 'CONDITION_FAILED' && error.incrementFailure === undefined)
+        return error;
       throw this.#explained(error);
     }
   }
