@@ -11,12 +11,18 @@ import { localTopology } from '../../cluster/planned-topology.js';
 import { writeClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { wholeNumber } from '../../src/bin/arguments.js';
 import { messageOf } from '../../src/core/errors.js';
+import { supportsFeature } from '../../src/core/wire-version.js';
 import type { Client } from '../../src/index.js';
 import { LargeValues } from './large-values.js';
 import { buildRelease, CURRENT, Release, terminate } from './release.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import { checkOldReleaseWithZones } from './zones-and-old-release.js';
-import { checkEnabling, checkEnablingRefused, checkSharedTransactions } from './transactions-and-old-release.js';
+import {
+  checkComputedWrites,
+  checkEnabling,
+  checkEnablingRefused,
+  checkSharedTransactions,
+} from './transactions-and-old-release.js';
 
 const IDS = ['n1', 'n2', 'n3'];
 const READY_TIMEOUT_MS = 120_000;
@@ -64,7 +70,7 @@ function progress(text: string): void {
 /** The scans of the 0.1.0 SDK do not wait for a reconnect, so docs/upgrade.md tells the operator to wait. */
 async function waitForReconnect(client: Client): Promise<void> {
   if (!(await waitUntil(() => client.metrics().nodes.every(({ connected }) => connected), READY_TIMEOUT_MS)))
-    throw new Error('The old SDK did not reconnect to every node.');
+    throw new Error('The SDK did not reconnect to every node.');
 }
 
 async function upgradeAndRollBack(old: Release, folder: string, operations: number): Promise<Record<string, number>> {
@@ -78,14 +84,23 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   await using oldClient = await old.connect(options);
   await using newClient = await CURRENT.connect(options);
   const load = new UpgradeLoad({ old: oldClient, new: newClient });
-  const held = CURRENT.heldAt(Number(/(\d+)\D*$/.exec((await old.run('version')).stdout)![1]));
+  const oldWireVersion = Number(/(\d+)\D*$/.exec((await old.run('version')).stdout)![1]);
+  const held = CURRENT.heldAt(oldWireVersion);
   const phases = { upgrading: CURRENT, holding: held, 'rolling back': old };
   const steps = Object.entries(phases).flatMap(([verb, release]) => IDS.map((id) => ({ id, verb, release })));
   const large = new LargeValues(topology.nodes.map(({ folder: own }) => resolve(folder, own)));
   const hasTransactions = /^\s+transactions /m.test((await old.run('--help')).stdout);
   const advance = async (step: number): Promise<void> => {
     await load.advance(operations);
-    if (hasTransactions) await checkSharedTransactions([oldClient, newClient], step);
+    if (!hasTransactions) return;
+    await checkSharedTransactions([oldClient, newClient], step);
+    const hasCurrentNode = step > 0 && step < 2 * IDS.length;
+    await waitForReconnect(newClient);
+    await checkComputedWrites(
+      oldClient,
+      newClient,
+      hasCurrentNode || supportsFeature('computedWrites', oldWireVersion),
+    );
   };
   try {
     await load.start();

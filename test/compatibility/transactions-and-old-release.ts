@@ -40,6 +40,24 @@ export async function checkSharedTransactions(clients: readonly [Client, Client]
   }
 }
 
+/** Checks that a transaction increments and keeps an expiry if a node supports that, and otherwise writes nothing. */
+export async function checkComputedWrites(oldClient: Client, newClient: Client, isSupported: boolean): Promise<void> {
+  const keys = ['tally/a', 'tally/b', 'tally/c'];
+  for (const key of keys) {
+    await oldClient.atomic().put(key, 1).put('hold', 'old', { ttlMs: 600_000 }).commit();
+    const { expiresAtMs } = await oldClient.get('hold');
+    const commit = () =>
+      newClient.atomic().increment(key, 1, { max: 2 }).put('hold', 'new', { keepExpiry: true }).commit();
+    if (isSupported) await commit();
+    await assert.rejects(commit(), isSupported ? { key, incrementFailure: 'above-max' } : /finish the upgrade/);
+    const [tally, hold] = await oldClient.snapshot([key, 'hold']);
+    assert.deepEqual([tally.value, hold.value], isSupported ? [2, 'new'] : [1, 'old']);
+    assert.equal(hold.expiresAtMs, expiresAtMs);
+    for (const client of [oldClient, newClient])
+      await assert.rejects(client.atomic().put('hold', 0).check(key, 'absent').commit(), { key });
+  }
+}
+
 export async function checkEnabling(file: string, oldClient: Client, newClient: Client): Promise<void> {
   const write = (value: number) => writePair(newClient, value);
   await assert.rejects(write(0), REMEDY);
