@@ -32,6 +32,18 @@ export async function checkSharedTransactions(clients: readonly [Client, Client]
       written.map(({ value }) => value),
       [count, count],
     );
+    const checked = (key: string) =>
+      written
+        .reduce((atomic, read) => atomic.check(read.key, read), reader.atomic().check('pair/none', 'absent'))
+        .put(key, 1);
+    // The written key decides which node coordinates.
+    for (const key of ['checked/1', 'checked/2', 'checked/3', 'checked/4']) {
+      await checked(key).commit();
+      await assert.rejects(checked('checked/never').check(key, 'absent').commit(), { code: 'CONDITION_FAILED', key });
+      await reader.transaction(async (tx) =>
+        tx.put(key, await Promise.all(KEYS.map(async (one) => (await tx.get(one)).value))),
+      );
+    }
     // The previous commit may have run on the other release. Its retry must write nothing.
     if (count > 1) await writePair(writer, count - 1, `commit-${count - 1}`);
     assert.equal((await reader.get(KEYS[0]!)).version, written[0]!.version);

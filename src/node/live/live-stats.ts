@@ -88,8 +88,9 @@ export class LiveStatsCollector implements LiveSource {
   /** Called before this node coordinates a read. */
   reading(pending: PendingRequest<GetRequest>): void {
     const { origin } = pending.source;
-    // Neither a reserving read nor a read of a reserved key can choose its level.
-    if (origin === 'self' || pending.request.reservation !== undefined || isReserved(pending.key)) return;
+    const { reservation, validation } = pending.request;
+    // Reserving reads, validations and reads of reserved keys cannot choose their level.
+    if (origin === 'self' || reservation !== undefined || validation !== undefined || isReserved(pending.key)) return;
     this.#requests.events[pending.level].coordinatedReads += 1;
     this.#counterfactuals.reading(pending);
   }

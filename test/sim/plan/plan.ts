@@ -133,6 +133,8 @@ export interface Plan {
      * Makes replicas answer each key of a batch individually, instead of with one acknowledgement for the whole batch.
      */
     readonly byKey: boolean;
+    readonly olderNodes?: readonly string[];
+    readonly olderWireVersion?: number;
   };
   /** Whether frames pass through the production codecs instead of being passed as objects. */
   readonly codecs: boolean;

@@ -88,7 +88,8 @@ export const VALIDATION_SCENARIOS: readonly DirectedScenario[] = [
       s: snapshot x y via n4                => waiting
       cut accept:n2>n1
       a: atomic x=1 y=1 via n2              => ok linearizable
-      hold read:n1>n2 read:n1>n3
+      cut read:n1>n2
+      hold read:n1>n3
       heal forward:n4>n2
       run 100ms                                                # y was 1 twice, and n1 has found no x locally
       heal accept:n2>n1
@@ -134,6 +135,15 @@ export const VALIDATION_SCENARIOS: readonly DirectedScenario[] = [
       r: get x via n1                       => 0 quorum
       hold lock:n3>n1
       a: atomic x?r y=1 via n3              => ok linearizable
+    `,
+  },
+  {
+    name: 'S16 stale increment',
+    title: 'an increment out of bounds is not reported before the checks are validated',
+    text: `${X_UNRELEASED}
+      b: try x?z y-5 min 0 via n2           => waiting
+      run 400ms
+      b                                     => CONDITION_FAILED
     `,
   },
   {

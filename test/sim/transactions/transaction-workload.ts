@@ -28,7 +28,21 @@ interface Write {
 
 const UNLOCKED_WITHIN_MS = 10_000;
 const FINAL_TIMEOUT_MS = 4_000;
-const KINDS = ['commit', 'commit', 'commit', 'commit', 'write', 'snapshot', 'snapshot', 'get', 'get', 'scan'] as const;
+const KINDS = [
+  'commit',
+  'commit',
+  'commit',
+  'commit',
+  'write',
+  'snapshot',
+  'snapshot',
+  'get',
+  'get',
+  'scan',
+  'check',
+  'check',
+  'check',
+] as const;
 
 export class TransactionWorkload {
   readonly #keys: readonly string[];
@@ -67,6 +81,7 @@ export class TransactionWorkload {
       const kind = this.#random.pick(KINDS);
       const name = `${client}.${operations}`;
       if (kind === 'commit' || kind === 'write') this.#write(name, kind, timeoutMs, next);
+      else if (kind === 'check') this.#readAndCheck(name, timeoutMs, next);
       else this.#read(name, this.#readRequest(kind, this.#someKeys(), timeoutMs), next);
       cluster.scheduler.atTime(timeoutMs + 50, undefined, next);
     });
@@ -97,12 +112,31 @@ export class TransactionWorkload {
     throw new Violation(verdict === false ? 'strict serializability' : 'the search reaches a verdict', history);
   }
 
-  #write(name: string, kind: 'commit' | 'write', timeoutMs: number, done: () => void): void {
+  /** Reads keys one by one, as `client.transaction` does, and then checks them all and writes at most one. */
+  #readAndCheck(name: string, timeoutMs: number, done: () => void): void {
+    const keys = this.#someKeys();
+    let left = keys.length;
+    const check = (): void => {
+      if (--left > 0 || this.#isStopped) return;
+      const items = keys.map((key) => ({ key, expect: this.#seen.get(key)?.expect ?? 'absent', write: null }));
+      if (this.#random.chance(0.7))
+        return this.#write(name, 'commit', timeoutMs, done, [this.#item(name, keys[0]!, 'commit'), ...items.slice(1)]);
+      const start = this.#events++;
+      const reads = Object.fromEntries(keys.map((key) => [key, this.#seen.get(key)?.value ?? null]));
+      this.#send(name, this.#request(this.#slot(), transactionOf('validate', items), timeoutMs), (reply) => {
+        if (reply.kind === 'mutated') this.#addStep(name, start, { reads });
+        done();
+      });
+    };
+    for (const key of keys) this.#read(name, this.#readRequest('get', [key], timeoutMs), check);
+  }
+
+  #write(name: string, kind: 'commit' | 'write', timeoutMs: number, done: () => void, given?: TransactionItem[]): void {
     const random = this.#random;
     const { hedges, retries, lateCopies } = this.options.plan.workload;
-    const items = (kind === 'commit' ? this.#someKeys() : [random.pick(this.#keys)]).map((key) =>
-      this.#item(name, key, kind),
-    );
+    const items =
+      given ??
+      (kind === 'commit' ? this.#someKeys() : [random.pick(this.#keys)]).map((key) => this.#item(name, key, kind));
     const reads = items
       .filter(({ expect }) => expect !== null)
       .map(({ key }) => [key, this.#seen.get(key)?.value ?? null]);
@@ -284,7 +318,9 @@ export class TransactionWorkload {
 
   #request(key: string, mutation: Mutation, timeoutMs: number): MutateRequest {
     const operation = makeOperation(this.#newId(), 'consensus', mutation);
-    return { kind: 'mutate', key, level: 'QUORUM', operation, name: null, timeoutMs };
+    // All checked versions come from linearizable reads.
+    const hasFirstReads = (mutation.kind === 'transaction' && this.#random.chance(0.5)) || undefined;
+    return { kind: 'mutate', key, level: 'QUORUM', operation, name: null, timeoutMs, hasFirstReads };
   }
 
   #newId(): Ballot {
