@@ -5,6 +5,7 @@ import { OpWindow } from '../../src/core/register/op-window.js';
 import type { ReplicaRecord } from '../../src/core/register/register.js';
 import { State, type StateFields } from '../../src/core/register/state.js';
 import { versionOf } from '../../src/core/register/version.js';
+import { RetainedOutcomes, type RetainedOutcome } from '../../src/core/register/retained-outcomes.js';
 
 export const INCARNATION = '00c0ffee00c0ffee';
 export const TIME = 1_760_000_000_000_000;
@@ -28,6 +29,17 @@ export function windowOf(size: number): OpWindow {
     window = window.append(entry, size, 0).window;
   }
   return window;
+}
+
+export function retainedOutcomeAt(time: number): RetainedOutcome {
+  const retention = { idempotencyKey: `order-${time}`, recorder: INCARNATION };
+  return { ...windowOf(1).entries()[0]!, ...retention, opTime: TIME + time, counter: time };
+}
+
+export function retainedOf(count: number): RetainedOutcomes {
+  let retained = new RetainedOutcomes(TIME);
+  for (let time = 1; time <= count; time += 1) retained = retained.with(retainedOutcomeAt(time), TIME);
+  return retained;
 }
 
 export function stateOf(fields: Partial<StateFields> = {}): State {

@@ -9,6 +9,7 @@ import { runPlan } from '../run-plan.js';
 import { expectedOf, runScenario } from '../scenarios/scenario.js';
 import { SCENARIOS } from '../scenarios/scenarios.js';
 import { ENABLING_CHECKS } from '../enabling/enabling-checks.js';
+import { RETAINED_CHECKS } from '../retained/retained-checks.js';
 
 export interface Caught {
   /** The scripted scenarios that failed, and therefore detected the planted bug. */
@@ -35,7 +36,8 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only, fir
   const isAsked = (scenario: string): boolean => only === undefined || only === scenario;
   const failures = new Map<string, string | undefined>();
   for (const { name, text } of SCENARIOS) if (isAsked(name)) failures.set(name, failureOf(text));
-  if (isAsked('enabling')) failures.set('enabling', enablingFailure());
+  if (isAsked('enabling')) failures.set('enabling', errorOf(checkEnabling));
+  for (const [title, check] of Object.entries(RETAINED_CHECKS)) if (isAsked(title)) failures.set(title, errorOf(check));
   const directed = [...failures.keys()].filter((name) => failures.get(name) !== undefined);
   if (isAsked('D10') && (checkBallotsAcrossProcesses() ?? checkBallotsAfterClockRollback()) !== undefined)
     directed.push('D10');
@@ -71,9 +73,13 @@ function failureOf(text: string): string | undefined {
   }
 }
 
-function enablingFailure(): string | undefined {
+function checkEnabling(): void {
+  for (const check of Object.values(ENABLING_CHECKS)) check(1);
+}
+
+function errorOf(check: () => void): string | undefined {
   try {
-    for (const check of Object.values(ENABLING_CHECKS)) check(1);
+    check();
     return undefined;
   } catch (error) {
     return describeError(error);

@@ -2,6 +2,7 @@
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
+import { RETAINED_MUTANTS } from './retained-mutants.js';
 
 /** The scenario that must catch each bug. The test suite checks every entry. */
 export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
@@ -35,7 +36,8 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a first write under an old ballot': 'first write after a partition',
   'a first write that ignores the floor': 'first write after a purge',
   'a first write accepted from another epoch': 'first write from an old epoch',
-  'an operation id replaced although another attempt is listed': 'unreported attempt',
+  'an operation id replaced although another attempt is listed': 'an outcome that an LWW write erased stays unknown',
+  ...Object.fromEntries(RETAINED_MUTANTS.map(({ name, scenario }) => [name, scenario])),
   'repair state adopted below the ballot floor': 'D5',
   'one version for a combined batch': 'batch',
   'every operation of a batch applied to the initial state': 'batch',

@@ -11,6 +11,7 @@ import { SCAN_MUTANTS } from './scan-mutants.js';
 import { MAINTENANCE_MUTANTS } from './maintenance-mutants.js';
 import { ZONE_MUTANTS } from './zone-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
+import { RETAINED_MUTANTS } from './retained-mutants.js';
 
 const REPLICA_MUTANTS: readonly Mutant[] = [
   {
@@ -144,6 +145,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBER_MUTANTS,
   ...FIRST_WRITE_MUTANTS,
   ...ENABLING_MUTANTS,
+  ...RETAINED_MUTANTS,
   ...LOG_MUTANTS,
   ...DAMAGE_MUTANTS,
   ...FULL_DISK_MUTANTS,

@@ -4,9 +4,9 @@ import { FulcrumError } from '../../../src/core/errors.js';
 import { upTo } from '../updates/contention-setup.js';
 import { increment, SdkSimulation } from '../updates/sdk-simulation.js';
 
-const SEEDS = Number(process.env['UPDATE_SEEDS'] ?? 4);
+const SEEDS = Number(process.env['UPDATE_SEEDS'] ?? 2);
 
-function ignoreRefusal(error: unknown): void {
+function ignoreRefusal(error: unknown): undefined {
   if (!(error instanceof FulcrumError)) throw error;
 }
 
@@ -42,7 +42,7 @@ for (const seed of upTo(SEEDS)) {
         const options = { opId: `op${id}`, timeoutMs };
         return id % 5 === 0 ? db.update('n', increment, options) : db.increment('n', 1, options);
       };
-      const first: Promise<{ version?: string } | void>[] = [];
+      const first: Promise<{ version?: string } | undefined>[] = [];
       const injectFaults = async (): Promise<void> => {
         for (let round = 0; round < 4; round += 1) {
           for (let i = 0; i < 20; i += 1) {

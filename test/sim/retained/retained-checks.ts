@@ -1,10 +1,11 @@
 /** Directed checks of retained outcomes (docs/protocol.md rule 20). Each throws if it fails. */
 import assert from 'node:assert/strict';
 import { makeIncrement } from '../../../src/core/register/counter.js';
-import { LOOK_UP, type Mutation } from '../../../src/core/register/operation.js';
+import { fingerprintOf, LOOK_UP, type Mutation } from '../../../src/core/register/operation.js';
 import type { Version } from '../../../src/core/register/version.js';
 import type { Reply } from '../../../src/core/request.js';
 import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
+import { idempotencyRecordKey, idempotencyRecordPut } from '../../../src/core/idempotency-record.js';
 
 const addTwo = (): Mutation => makeIncrement(2);
 const codeOf = (reply: Reply): string => (reply.kind === 'error' ? reply.error.code : reply.kind);
@@ -65,6 +66,29 @@ export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
       assert.equal(found, write.created === undefined ? 'CONDITION_FAILED' : 'mutated');
       const reply = run.repeat(write);
       assert.equal(reply.kind === 'mutated' ? reply.counter : undefined, write.created && 7);
+    }
+  },
+
+  'the operation id of a shared record is replaced too'() {
+    const run = new InterruptedWrites(addTwo);
+    const [n1, write] = [run.cluster.node('n1'), run.writes[0]!];
+    const { key, mutation } = write;
+    const record = { key, fingerprint: fingerprintOf(mutation), operation: n1.mint(key)!, shared: true, outcome: null };
+    const create = run.request('n1', idempotencyRecordKey(key), idempotencyRecordPut(record, 'absent'));
+    n1.executeInternal(create, (reply) => assert.equal(reply.kind, 'mutated'));
+    run.run(100);
+    run.flood('n1');
+    for (const reply of [run.repeat(write), run.repeat(write)])
+      assert.equal(reply.kind === 'mutated' && reply.counter, 102);
+  },
+
+  'no key retains outcomes until every member is upgraded'() {
+    const run = new InterruptedWrites(addTwo);
+    for (const olderNodes of [['n3'], []]) {
+      run.cluster.network.options.olderNodes = olderNodes;
+      run.call('n1', run.request('n1', 'new', put('1')));
+      run.run(100);
+      assert.equal(run.cluster.node('n1').disk.synced('new')!.state!.retained === null, olderNodes.length > 0);
     }
   },
 
@@ -129,11 +153,16 @@ export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
   'an outcome that an older coordinator did not retain stays unknown'() {
     const run = new InterruptedWrites(() => put('6'));
     run.cluster.network.options.olderNodes = ['n1'];
-    // n1 now owns states that it received without their retained outcomes, which the other replicas still hold.
+    // n1 becomes the owner of states that it receives without their retained outcomes, unlike the other replicas.
+    run.cluster.node('n3').pause();
     for (const { key } of run.writes) run.call('n2', run.request('n2', key, put('0', 'absent')));
+    run.cluster.node('n3').resume();
+    run.run(100);
     run.interrupt();
     run.cluster.network.options.olderNodes = [];
+    run.cluster.node('n1').pause();
     run.flood('n2');
+    run.cluster.node('n1').resume();
     assertUnknownOrReplayed(run);
   },
 };
