@@ -1,5 +1,5 @@
 /** Chooses the state that a coordinator builds on after a prepare round (docs/protocol.md rules 7a and 16). */
-import { compareBallots, maxBallot, NO_BALLOT, type Ballot } from './ballot.js';
+import { compareBallots, maxBallot, NO_BALLOT, sameBallot, type Ballot } from './ballot.js';
 import { majority } from '../level.js';
 import type { Promised } from './peer-message.js';
 import { State } from './state.js';
@@ -46,6 +46,8 @@ function highestIntact(promises: readonly Promised[]): Promised | undefined {
   for (const promise of promises) {
     if (promise.state?.isDamaged === true) continue;
     if (best === undefined || compareBallots(promise.accepted, best.accepted) > 0) best = promise;
+    // Copies of one state may differ in whether they have its retained outcomes (rule 20i).
+    else if (best.state?.retained === null && sameBallot(promise.accepted, best.accepted)) best = promise;
   }
   return best;
 }
