@@ -19,10 +19,10 @@ const batchOf = (requests: Request[]) => requests.map((request, index) => ({ id:
 
 test('validations and first reads stay with their requests', (t) => {
   const requests = batchOf([
-    { ...get, validation: 'wait' },
+    { ...get, validation: 'wait' as const },
     { ...get, validation: undefined },
-    { ...get, validation: 'no-wait', known: versionOf(ballot, 0) },
-    { ...write, hasFirstReads: true },
+    { ...get, validation: 'no-wait' as const, known: versionOf(ballot, 0) },
+    { ...write, hasFirstReads: true as const },
     { ...write, hasFirstReads: undefined },
   ]);
   t.like(decodeClientFrame(encodeRequests(requests)), { requests });
@@ -30,15 +30,15 @@ test('validations and first reads stay with their requests', (t) => {
 
 test('an older node gets the bytes of plain requests', (t) => {
   const flagged: Request[] = [
-    { ...get, validation: 'no-wait' },
-    { ...write, hasFirstReads: true },
+    { ...get, validation: 'no-wait' as const },
+    { ...write, hasFirstReads: true as const },
   ];
   t.deepEqual(encodeRequests(batchOf(flagged.map(withoutValidation))), encodeRequests(batchOf([get, write])));
 });
 
 test('only nodes may send a validation', (t) => {
   const from = (origin: 'client' | 'peer') =>
-    refusalOf({ ...get, validation: 'wait' }, origin, { id: 'n1', now: () => 0 });
+    refusalOf({ ...get, validation: 'wait' as const }, origin, { id: 'n1', now: () => 0 });
   t.like(from('client'), { error: { code: 'INVALID_ARGUMENT' } });
   t.is(from('peer'), undefined);
 });
