@@ -148,11 +148,13 @@ export class MutationCall implements QueuedCall, Ticking {
       mutation.kind === 'lock' && mutation.holdMs >= PRIORITY_HOLD_MS ? mutation.attempt.time : undefined;
     // A write that started at its deadline would end as unknown.
     const reserveMs = Math.min(WRITE_MARGIN_MS + 2 * farthestMs(context, pending.replicas), request.timeoutMs / 4);
+    const lockStartedMs =
+      priorityTime === undefined
+        ? startedMs
+        : context.clock.monotonicMs() - (context.links.now() - priorityTime) / 1_000;
     context.intents.add(key, intent, seenAt, {
-      startedMs:
-        priorityTime === undefined
-          ? startedMs
-          : context.clock.monotonicMs() - (context.links.now() - priorityTime) / 1_000,
+      // Plain writes go first, because they do not hold the key (rule T7).
+      startedMs: mutation.kind === 'lock' ? lockStartedMs : -Infinity,
       deadlineMs: deadlineMs - reserveMs,
       priorityTime,
       isWrite: true,

@@ -1,4 +1,4 @@
-/** Planted bugs in the increments of transactions (rules T1 and 26c), each with the scenario that must catch it. */
+/** Planted bugs in the increments of transactions (rules T1, T7 and 26c), each with the scenario that must catch it. */
 import type { Mutant } from './mutant.js';
 
 export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: string })[] = [
@@ -31,5 +31,12 @@ export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: str
     file: 'node/replica/owner-path',
     find: '&& !hasComputedWrite(mutation)',
     by: '',
+  },
+  {
+    name: 'a plain write that queues behind waiting locks',
+    scenario: 'plain write before a waiting lock',
+    file: 'node/requests/mutation-call',
+    find: 'lockStartedMs : -Infinity',
+    by: 'lockStartedMs : startedMs',
   },
 ];

@@ -58,6 +58,20 @@ export const COMPUTED_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'plain write before a waiting lock',
+    title: 'a plain write waits only for the current intent, and not for the locks that wait behind it',
+    text: `${BOTH_ZERO}
+      hold release:n3>n1
+      a: atomic x+5 via n3                  => 5 linearizable
+      b: atomic x+1 via n2                  => waiting
+      c: increment x 10 via n1              => waiting
+      heal
+      run 200ms
+      c                                     => 15 linearizable
+      b                                     => 16 linearizable
+    `,
+  },
+  {
     name: 'transaction increment on full disks',
     title: 'full replicas refuse a transaction that only increments',
     text: `${BOTH_ZERO}

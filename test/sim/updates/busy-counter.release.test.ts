@@ -1,31 +1,41 @@
-/** Transactions and plain increments on one counter all succeed, and each gets its own sum. */
+/** Transactions beside 300 plain increments per second on one counter (docs/protocol.md rules T1 and T7). */
+import type { FulcrumError } from '../../../src/index.js';
 import { valuesOf } from '../../integration/calls/transaction-cases.js';
 import { scenario, upTo } from './contention-setup.js';
 
 const LOAD_SECONDS = 8;
+const LOADS = [
+  { roundTripMs: 0, commitsPerSecond: 50, errors: [] },
+  { roundTripMs: 20, commitsPerSecond: 10, errors: [] },
+  { roundTripMs: 40, commitsPerSecond: 5, errors: [] },
+  // More commits than one key can take.
+  { roundTripMs: 40, commitsPerSecond: 30, errors: ['TIMEOUT'] },
+];
 
-for (const [roundTripMs, commitsPerSecond] of [
-  [0, 50],
-  [20, 10],
-  [40, 5],
-] as const)
+for (const { roundTripMs, commitsPerSecond, errors } of LOADS)
   scenario(
-    `${commitsPerSecond} commits and 300 increments per second share a counter, with round trips of ${roundTripMs} ms`,
+    `a busy counter stays exact beside ${commitsPerSecond} commits per second, with round trips of ${roundTripMs} ms`,
     async (t, simulation) => {
       t.timeout(600_000);
       simulation.cluster.network.options.distanceMs = () => roundTripMs / 2;
       const [plain, db] = [await simulation.connect(), await simulation.connect()];
-      const atRate = (perSecond: number, call: (n: number) => Promise<number | undefined>) =>
+      const sums: number[] = [];
+      const codes = new Set<string>();
+      const atRate = (perSecond: number, call: (n: number) => Promise<unknown>) =>
         upTo(perSecond * LOAD_SECONDS).map((n) => simulation.sleep((1_000 * n) / perSecond).then(() => call(n)));
-      const sums = await Promise.all([
-        ...atRate(300, async () => (await plain.increment('sold')).value),
-        ...atRate(commitsPerSecond, async (n) => {
-          const { counters } = await db.atomic().put(`order/${n}`, n).increment('sold').commit();
-          return counters?.['sold'];
-        }),
+      const order = (n: number) => db.atomic().put(`order/${n}`, n).increment('sold').commit();
+      await Promise.all([
+        ...atRate(300, () => plain.increment('sold').then(({ value }) => sums.push(value))),
+        ...atRate(commitsPerSecond, (n) =>
+          order(n).then(
+            ({ counters }) => sums.push(counters!['sold']!),
+            (error: unknown) => codes.add((error as FulcrumError).code),
+          ),
+        ),
       ]);
+      t.deepEqual([...codes], errors);
       t.deepEqual(
-        sums.toSorted((a, b) => a! - b!),
+        sums.toSorted((a, b) => a - b),
         upTo(sums.length),
       );
       t.deepEqual(await valuesOf(db, 'sold'), [sums.length]);
