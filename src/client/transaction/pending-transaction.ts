@@ -123,12 +123,8 @@ export class PendingTransaction {
     const { opId, signal } = this.plan;
     if (items.length === 0 && opId === undefined) return undefined;
     const action = items.some(({ write }) => write !== null) ? 'try' : 'validate';
-    const { areLinearizable, lastReceipt } = this.#reads;
-    if (action === 'validate') {
-      // One linearizable read is already one instant (docs/protocol.md rule T11).
-      if (items.length === 1 && opId === undefined && areLinearizable) return lastReceipt;
-      if (this.#isOptimistic(run)) this.#reads.release();
-    }
+    const { areLinearizable } = this.#reads;
+    if (action === 'validate' && this.#isOptimistic(run)) this.#reads.release();
     const timeoutMs = Math.floor(this.#deadlineMs - clock.monotonicMs());
     if (timeoutMs < this.#reserveMs(action)) throw timedOut(this.#isContended);
     try {

@@ -3,7 +3,6 @@
  * the node, as `update` does. Keys are reserved one at a time in ascending order, which prevents deadlock. Reservations
  * only avoid conflicts; correctness rests on the checks of the commit.
  */
-import type { Receipt } from '../../core/receipt.js';
 import { RESERVATION_MS, type Reservation } from '../../core/reservation.js';
 import { pause } from '../calls/aborts.js';
 import { readEncoded, type Snapshot, type UpdateContext } from '../update/key-requests.js';
@@ -28,7 +27,6 @@ export class ReservedReads {
   hasQueued = false;
   /** Whether every read so far was linearizable. */
   areLinearizable = true;
-  lastReceipt: Receipt | undefined;
   fastestMs: number | undefined;
   /** The keys that are reserved or awaited, in ascending order. */
   readonly #keys: string[] = [];
@@ -138,7 +136,6 @@ export class ReservedReads {
     const read = await readEncoded(dispatch, key, { level: 'QUORUM', signal }, deadlineMs, reservation);
     this.fastestMs = Math.min(this.fastestMs ?? Infinity, clock.monotonicMs() - startedMs);
     this.areLinearizable &&= read.receipt.guarantee === 'linearizable';
-    this.lastReceipt = read.receipt;
     return read;
   }
 }

@@ -97,7 +97,7 @@ test('an unknown outcome names resolveTransaction, unless there were no writes',
         t,
         settled(
           here,
-          here.client.transaction((tx) => Promise.all([tx.get('a'), tx.get('b')])),
+          here.client.transaction((tx) => tx.get('a')),
         ),
         'TIMEOUT',
       )
