@@ -3,7 +3,6 @@ import type { Ballot, Micros } from '../../core/register/ballot.js';
 import type { RetainedOutcome } from '../../core/register/retained-outcomes.js';
 import type { State } from '../../core/register/state.js';
 import type { Kv } from '../../ports/kv.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
 import type { CoordinatorContext } from './coordinator-context.js';
 import { IdempotencyRegister } from './idempotency-register.js';
 
@@ -46,15 +45,19 @@ export class OutcomeRecovery {
     this.#passes.delete(key);
     this.#passes.set(key, pass);
     if (this.#passes.size > KEYS_MAX) this.#passes.delete(this.#passes.keys().next().value!);
-    const recover = (entry: RetainedOutcome, next: () => void): void =>
+    const abandoned = retained.entries().filter(({ opTime }) => opTime <= before);
+    let left = abandoned.length;
+    const recoverNext = (): void => {
+      const entry = abandoned.shift();
+      if (entry === undefined) return;
       this.#store(key, ballot, entry, (isDone) => {
         if (isDone) pass.recovered.set(entry.opTime, entry.opIncarnation);
-        next();
+        left -= 1;
+        if (left === 0) pass.nextAtMs = clock.monotonicMs() + ABANDONED_MS;
+        else clock.defer(recoverNext);
       });
-    const abandoned = retained.entries().filter(({ opTime }) => opTime <= before);
-    clock.defer(() =>
-      forEachLimited(abandoned, CONCURRENCY, recover, () => (pass.nextAtMs = clock.monotonicMs() + ABANDONED_MS)),
-    );
+    };
+    for (let i = 0; i < CONCURRENCY; i += 1) clock.defer(recoverNext);
   }
 
   /** `done` receives true if the record has an outcome, has expired, or names another operation. */

@@ -5,7 +5,7 @@ import { makeOperation } from '../../../src/core/register/operation.js';
 import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
 
-/** Stores a record without an outcome, and moves the key's window past its operation. */
+/** Stores a record without an outcome. After an LWW write, the key cannot tell whether its operation was applied. */
 function abandoned(
   fields: { shared: boolean; attempts?: string[] },
   sender = 'client',
@@ -18,7 +18,8 @@ function abandoned(
   const operation = makeOperation(id, 'consensus', put);
   const request = { key: idempotencyRecordKey('order'), operation, name: null, timeoutMs: 1_000 };
   cluster.of('n1').node.own.execute({ kind: 'mutate', level: 'QUORUM', ...request }, () => undefined);
-  for (let i = 0; i < 40; i += 1) cluster.written('n1', key, 'later');
+  cluster.mutated(cluster.put('n1', key, 'blind', { level: 'ALL', form: 'latency' }));
+  cluster.written('n1', key, 'later');
   return { cluster, key };
 }
 
