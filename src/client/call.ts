@@ -168,8 +168,8 @@ export abstract class Call extends ListEntry {
     return false;
   }
 
-  /** The time that must remain for a retry after a definite timeout. A later retry could make the outcome unknown. */
-  get retryReserveMs(): number {
+  /** The time that must remain to send a transaction's commit after a wait or a timeout; 0 for any other call. */
+  get commitReserveMs(): number {
     return 0;
   }
 

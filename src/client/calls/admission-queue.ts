@@ -7,6 +7,8 @@ import type { FulcrumError } from '../../core/errors.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
 import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
 import { BacklogEstimator } from './backlog-estimator.js';
+import { CallQueue } from './call-queue.js';
+import { CommitQueue, isCommit } from './commit-queue.js';
 import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
@@ -17,8 +19,6 @@ import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
 /** Refusals are delayed so that callers that retry in a tight loop cannot starve admitted calls of CPU time. */
 const REFUSAL_PAUSE_MS = 100;
-/** The queue's array is compacted when more than this many slots, and more than half of all slots, are empty. */
-const EMPTY_SLOTS_MAX = 1024;
 /** Under overload, the oldest queued call is failed if the newest call's remaining time is longer by this factor. */
 const NEWER_WORK_FACTOR = 2;
 /** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
@@ -55,6 +55,7 @@ export interface AdmissionHandler {
 export class AdmissionQueue {
   readonly #queue: CallQueue;
   readonly #large: LargeWriteQueue;
+  readonly #commits: CommitQueue;
   readonly #background = new Map<TrafficClass, { readonly line: CallQueue; inFlight: number }>();
   /** The background queues that may have calls. */
   readonly #backgroundLines = new Set<CallQueue>();
@@ -79,6 +80,7 @@ export class AdmissionQueue {
   ) {
     this.#queue = new CallQueue(options.maxWaiting);
     this.#large = new LargeWriteQueue(options.maxWaiting);
+    this.#commits = new CommitQueue(options.maxInFlight + options.maxWaiting);
     for (const traffic of BACKGROUND) this.#background.set(traffic, { line: new CallQueue(Infinity), inFlight: 0 });
     if (options.throttle !== undefined) this.#throttle = new Throttle(options.throttle, clock);
   }
@@ -89,7 +91,9 @@ export class AdmissionQueue {
   /** The number of calls that are queued because of the rate limit or the concurrency limit. */
   get waiting(): number {
     const background = [...this.#backgroundLines].reduce((sum, { size }) => sum + size, 0);
-    return background + this.#queue.size + this.#large.line.size + (this.#throttle?.waiting ?? 0);
+    return (
+      background + this.#queue.size + this.#large.line.size + this.#commits.line.size + (this.#throttle?.waiting ?? 0)
+    );
   }
 
   /** The total size of the large values in flight. */
@@ -99,7 +103,12 @@ export class AdmissionQueue {
 
   /** True if no call is in flight, queued for admission, or awaiting a delayed refusal. */
   get isEmpty(): boolean {
-    return this.inFlight + this.#refused === 0 && this.#queue.isEmpty && this.#large.line.isEmpty;
+    return (
+      this.inFlight + this.#refused === 0 &&
+      this.#queue.isEmpty &&
+      this.#large.line.isEmpty &&
+      this.#commits.line.isEmpty
+    );
   }
 
   enter(call: Call): void {
@@ -122,6 +131,7 @@ export class AdmissionQueue {
     if (this.#blocked.size > 0) this.#blocked.delete(call);
     this.#count(call, -1);
     this.#inFlightBytes -= call.bytes;
+    if (isCommit(call)) this.#commits.ended(call, this.clock.monotonicMs());
     if (isLarge(call)) this.#large.pace.ended(call.bytes, this.clock.monotonicMs());
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
@@ -177,13 +187,19 @@ export class AdmissionQueue {
 
   #pass(call: Call): void {
     const background = this.#background.get(call.traffic)?.line;
-    const line = background ?? (isLarge(call) ? this.#large.line : this.#queue);
+    const line = background ?? this.#lineOf(call);
     if (line.isEmpty && this.#hasCapacityFor(call)) return this.#begin(call);
     if (background !== undefined) this.#backgroundLines.add(background);
     const refusal = isLarge(call) ? this.#large.refusal(call, false, this.clock.monotonicMs()) : undefined;
     if (refusal !== undefined && !this.handler.pacing.extendIfPaced(call)) this.#refuse(call, refusal);
     else if (line.join(call)) this.handler.wait(call);
     else this.handler.rejectUnsent(call, failures.queueIsFull(call, line.size));
+  }
+
+  #lineOf(call: Call): CallQueue {
+    if (isLarge(call)) return this.#large.line;
+    const commits = this.#commits;
+    return isCommit(call) && !(commits.hasCapacity && commits.line.isEmpty) ? commits.line : this.#queue;
   }
 
   #refuse(call: Call, refusal: FulcrumError): void {
@@ -199,6 +215,7 @@ export class AdmissionQueue {
     this.#count(call, 1);
     call.concurrency = this.inFlight;
     this.#inFlightBytes += call.bytes;
+    if (isCommit(call)) this.#commits.began(call);
     if (isLarge(call)) this.#large.pace.began(call.bytes, this.clock.monotonicMs());
     this.handler.begin(call);
   }
@@ -221,6 +238,7 @@ export class AdmissionQueue {
     this.#admitting = true;
     this.#admitFrom(this.#queue);
     this.#admitFrom(this.#large.line);
+    this.#admitFrom(this.#commits.line);
     for (const line of this.#backgroundLines) {
       this.#admitFrom(line);
       if (line.isEmpty) this.#backgroundLines.delete(line);
@@ -231,7 +249,7 @@ export class AdmissionQueue {
 
   #admitFrom(line: CallQueue): void {
     for (let call = line.first; call !== undefined && this.#hasCapacityFor(call); call = line.first) {
-      const decision = this.#decide(call, this.clock.monotonicMs());
+      const decision = this.#decide(call, line, this.clock.monotonicMs());
       if (decision === 'hold') return;
       line.leave();
       this.handler.waited(call);
@@ -241,12 +259,14 @@ export class AdmissionQueue {
   }
 
   /** Decides whether to send, hold or fail the call at the front of a queue. */
-  #decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
+  #decide(call: Call, line: CallQueue, nowMs: number): 'send' | 'hold' | FulcrumError {
     if (this.handler.pacing.extendIfPaced(call)) return 'send';
     if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
     if (this.#background.has(call.traffic)) return 'send';
     if (this.#blocked.size >= BLOCKED_MAX) return 'hold';
     if (isLarge(call)) return this.#large.refusal(call, true, nowMs) ?? 'send';
+    const forCommit = isCommit(call) ? this.#commits.decide(call, nowMs) : 'send';
+    if (forCommit !== 'send' || line !== this.#queue) return forCommit;
     const backlog = this.#backlog;
     const { size, lastDeadlineMs } = this.#queue;
     if (backlog === undefined || backlog.maySend(call.deadlineMs - nowMs, this.inFlight, size)) return 'send';
@@ -264,55 +284,8 @@ export class AdmissionQueue {
     if (this.inFlight === 0) return true;
     if ((this.#background.get(call.traffic)?.inFlight ?? Infinity) < RESERVED_CALLS) return true;
     if (isLarge(call) && !this.#large.hasCapacity) return false;
+    if (isCommit(call) && !this.#commits.hasCapacity) return false;
     return this.inFlight < maxInFlight && this.#inFlightBytes + call.bytes <= maxInFlightBytes;
-  }
-}
-
-/** A bounded FIFO queue of calls that wait for admission. */
-class CallQueue {
-  #calls: (Call | undefined)[] = [];
-  #head = 0;
-  /** The memory used by the queued calls. */
-  bytes = 0;
-  /** The deadline of the call that joined last. */
-  lastDeadlineMs = 0;
-
-  constructor(private readonly limit: number) {}
-
-  get isEmpty(): boolean {
-    return this.first === undefined;
-  }
-
-  get size(): number {
-    return this.isEmpty ? 0 : this.#calls.length - this.#head;
-  }
-
-  /** The call at the front of the queue, skipping calls that timed out or were aborted. */
-  get first(): Call | undefined {
-    while (this.#head < this.#calls.length && this.#calls[this.#head]!.phase === 'ended') this.leave();
-    return this.#calls[this.#head];
-  }
-
-  /** Appends the call. Returns false if the queue is full. */
-  join(call: Call): boolean {
-    if (this.size >= this.limit) return false;
-    call.phase = 'inLine';
-    call.wasQueued = true;
-    this.#calls.push(call);
-    this.lastDeadlineMs = call.deadlineMs;
-    this.bytes += call.bytes;
-    return true;
-  }
-
-  /** Removes the call at the front of the queue. */
-  leave(): void {
-    this.bytes -= this.#calls[this.#head]!.bytes;
-    this.#calls[this.#head] = undefined;
-    this.#head += 1;
-    const isMostlyEmpty = this.#head > EMPTY_SLOTS_MAX && this.#head > this.#calls.length / 2;
-    if (!isMostlyEmpty && this.#head < this.#calls.length) return;
-    this.#calls = this.#calls.slice(this.#head);
-    this.#head = 0;
   }
 }
 

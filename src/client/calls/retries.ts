@@ -101,8 +101,8 @@ export function recordRefusal(call: Call, { reason }: ErrorDetails, isCutOff: bo
   return isStopping ? 'nobody' : 'refused';
 }
 
-function neededMs({ unresolved, retryReserveMs }: Call, { code }: FulcrumError): number {
-  return Math.max(RETRY_MIN_TIME_MS / 2, unresolved === 0 && code === 'TIMEOUT' ? retryReserveMs : 0);
+function neededMs({ unresolved, commitReserveMs }: Call, { code }: FulcrumError): number {
+  return Math.max(RETRY_MIN_TIME_MS / 2, unresolved === 0 && code === 'TIMEOUT' ? commitReserveMs : 0);
 }
 
 function causeOf(why: FailureReason, waits: boolean): RetryCause {

@@ -45,8 +45,8 @@ export class TransactionCall extends Call {
     return true;
   }
 
-  override get retryReserveMs(): number {
-    return this.mutates ? CONTENDED_RESERVE_MS : 0;
+  override get commitReserveMs(): number {
+    return this.mutates && this.operation === 'transaction' ? CONTENDED_RESERVE_MS : 0;
   }
 
   override get keyCount(): number {

@@ -128,3 +128,23 @@ test('if the first calls of a burst open the circuit breakers, the queued calls 
   serveAtRate(here, 100);
   t.is(tally(await settled(here, Promise.all(calls))).ok, 3_000);
 });
+
+for (const [count, least] of [
+  [10_000, 3_500],
+  [3_000, 3_000],
+] as const)
+  test(`a burst of ${count} commits leaves no outcome unknown, and does not delay other calls`, async (t) => {
+    const here = await connected();
+    serveAtRate(here, 10);
+    const calls = rows(count).map(({ key }) =>
+      errorOf(here.client.atomic().put(key, 1).put(`${key}/copy`, 1).commit()),
+    );
+    await here.clock.pass(10);
+    const put = errorOf(here.client.put('other', 1, { timeoutMs: 1_000 }));
+    const closed = here.client.close();
+    await here.clock.pass(5_100);
+    const { ok, unknown } = tally(await Promise.all(calls));
+    t.true(ok >= least && unknown === 0, `${ok} ok, ${unknown} unknown`);
+    t.is(await put, undefined);
+    await closed;
+  });
