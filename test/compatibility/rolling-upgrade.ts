@@ -94,13 +94,9 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
     await load.advance(operations);
     if (!hasTransactions) return;
     await checkSharedTransactions([oldClient, newClient], step);
-    const hasCurrentNode = step > 0 && step < 2 * IDS.length;
+    const isSupported = (step > 0 && step < 2 * IDS.length) || supportsFeature('computedWrites', oldWireVersion);
     await waitForReconnect(newClient);
-    await checkComputedWrites(
-      oldClient,
-      newClient,
-      hasCurrentNode || supportsFeature('computedWrites', oldWireVersion),
-    );
+    await checkComputedWrites(oldClient, newClient, isSupported);
   };
   try {
     await load.start();

@@ -96,7 +96,7 @@ test.serial('Commit increments and keeps an expiry, and a refused increment name
     }
   const [hold, sold] = await db.snapshot(['hold', 'sold']);
   t.like([hold, sold], [{ value: 'new', expiresAtMs }, { value: 1 }]);
-  t.not(sold?.expiresAtMs, undefined);
+  t.not(sold.expiresAtMs, undefined);
 });
 
 test.serial('invalid requests are refused with the reason, and write nothing', async (t) => {

@@ -105,7 +105,9 @@ test.serial('a node refuses definitely if a key or the slot has no upgraded repl
 
 test.serial('a batch is not sent to an older replica that connects after the batch took an increment', async (t) => {
   const targets: string[] = [];
-  const requested: Observer['requested'] = (_from, to, { kind }) => void (kind === 'ownerWrite' && targets.push(to));
+  const requested: Observer['requested'] = (_from, to, { kind }) => {
+    if (kind === 'ownerWrite') targets.push(to);
+  };
   await new SdkSimulation(1, 'PC/EC', { forwardsWrites: false }, { ...NULL_OBSERVER, requested }).run(
     async (simulation) => {
       const db = await simulation.connectThrough('n1');
