@@ -223,9 +223,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly now = (): Micros => this.#context.links.now();
 
   /** Generates an operation ID for a request that has none, using this node's ballot generator. */
-  mint(key: string): Ballot {
-    return this.#context.mint.mint(key, this.now());
-  }
+  readonly mint = (key: string): Ballot => this.#context.mint.mint(key, this.now());
 
   readonly chooseSlot: ChooseSlot = (...args) => this.#router.transactions.chooseSlot(...args);
 

@@ -16,7 +16,7 @@ import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { defaultCacheBytes, memoryScale } from '../../adapters/system/machine-memory.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
-import type { Ballot, ProcessId } from '../../core/register/ballot.js';
+import type { ProcessId } from '../../core/register/ballot.js';
 import { COUNTERFACTUAL_SHARE, SCRUB_PERIOD_MS } from '../../core/defaults.js';
 import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/status/node-metrics.js';
 import { tokenIn } from '../../edge/http-authorization.js';
@@ -297,11 +297,10 @@ export class NodeAssembly {
     });
   }
 
-  #users(node: Node, changed: () => void): Promise<UserRegistry> {
+  #users({ own, mint }: Node, changed: () => void): Promise<UserRegistry> {
     const { self, topology, folder, secret, log } = this.#options;
     const isExposed = isNodeExposed(topology, self.node);
-    const mint = (key: string): Ballot => node.mint(key);
-    return loadUsers(folder, secret, { own: node.own, mint, isExposed, changed, clock: this.#platform.clock, log });
+    return loadUsers(folder, secret, { own, mint, isExposed, changed, clock: this.#platform.clock, log });
   }
 
   async #startHttp(): Promise<StatusServer> {
@@ -360,7 +359,7 @@ export class NodeAssembly {
       changes: this.#changes,
       memoryScale: this.#memoryScale,
       chaos: this.#platform.chaos,
-      mint: (key) => node.mint(key),
+      mint: node.mint,
       chooseSlot: node.chooseSlot,
       link: (call) => links.accept(call),
       clock: this.#platform.clock,

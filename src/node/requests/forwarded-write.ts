@@ -35,6 +35,8 @@ const TARGET_FAULTS: readonly ErrorCode[] = ['UNAVAILABLE', 'CLOCK_SKEW', 'STALE
 
 export class ForwardedWrite implements ReplySink, Ticking {
   #hasStalled = false;
+  /** Extra time for a target that waits for a transaction's lock, and may then answer late (rule T7). */
+  #extensionMs = 0;
   #remoteFailure: ErrorReply | undefined;
   #local: 'idle' | 'running' | ErrorReply = 'idle';
 
@@ -67,16 +69,22 @@ export class ForwardedWrite implements ReplySink, Ticking {
 
   tick(nowMs: number): void {
     if (this.#remoteFailure !== undefined) return;
-    if (nowMs >= this.pending.deadlineMs) {
+    if (nowMs >= this.pending.deadlineMs + this.#extensionMs) {
       if (nowMs - this.pending.startedMs >= STALL_SHARE * this.context.attemptTimeoutMs()) this.node.avoid(this.target);
       this.#remoteFailure = this.#noReply();
       this.#failIfDone();
     } else if (!this.context.links.reachable(this.target)) this.#targetFailed(this.#noReply());
-    else if (!this.#hasStalled && nowMs >= this.#stalledAtMs) {
-      this.#hasStalled = true;
+    else if (!this.#hasStalled && nowMs >= this.#stalledAtMs) this.#onStalled();
+  }
+
+  /** If the key is locked, this node would wait too, and then compete with the target for the key. */
+  #onStalled(): void {
+    const { context, pending } = this;
+    this.#hasStalled = true;
+    if (context.replica.cachedNewest(pending.key)?.state?.intent == null) {
       this.node.avoid(this.target);
       this.#takeOver();
-    }
+    } else this.#extensionMs = Math.min(pending.request.timeoutMs, context.attemptTimeoutMs());
   }
 
   get #stalledAtMs(): number {

@@ -14,12 +14,9 @@ import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 import { includesOwnerWrite } from '../../core/register/owner-path.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { isStep, readsState } from '../../core/register/operation.js';
-import { PRIORITY_HOLD_MS, type Intent } from '../../core/register/intent.js';
+import type { Intent } from '../../core/register/intent.js';
 import { BLOCKED } from '../../core/transaction/transaction-replies.js';
-import { farthestMs } from './replica-distance.js';
-
-/** The time that a write needs after a wait for a transaction, apart from its round trips. */
-const WRITE_MARGIN_MS = 100;
+import { queuePosition, waitDeadlineMs, withTimeToFinish } from './waiting-write.js';
 
 /** One of the write requests that are combined into a single consensus round. */
 interface Member {
@@ -35,6 +32,8 @@ interface Member {
   readonly ownerOutcome?: Decided;
   /** Whether an intent in the local record may be out of date, so that only a prepare round can tell. */
   readonly mayBeStale?: boolean;
+  /** Set once the write has waited for a transaction: when it stops waiting, for this one or any later one. */
+  readonly waitUntilMs?: number;
 }
 
 export class MutationCall implements QueuedCall, Ticking {
@@ -140,26 +139,23 @@ export class MutationCall implements QueuedCall, Ticking {
   #wait(member: Member, intent: Intent, seenAt: Ballot): void {
     const context = this.#context;
     const { pending, mayHaveApplied } = member;
-    const { key, startedMs, deadlineMs, request } = pending;
+    const { key, request } = pending;
     const { mutation } = request.operation;
     // The caller reacts with further writes to this key, which must not start inside this call.
     if (mutation.kind === 'lock' && !mutation.waits) return context.clock.defer(() => pending.answer(BLOCKED));
-    const priorityTime =
-      mutation.kind === 'lock' && mutation.holdMs >= PRIORITY_HOLD_MS ? mutation.attempt.time : undefined;
-    // A write that started at its deadline would end as unknown.
-    const reserveMs = Math.min(WRITE_MARGIN_MS + 2 * farthestMs(context, pending.replicas), request.timeoutMs / 4);
-    const lockStartedMs =
-      priorityTime === undefined
-        ? startedMs
-        : context.clock.monotonicMs() - (context.links.now() - priorityTime) / 1_000;
+    const waitUntilMs = member.waitUntilMs ?? waitDeadlineMs(context, pending);
     context.intents.add(key, intent, seenAt, {
-      // Plain writes go first, because they do not hold the key (rule T7).
-      startedMs: mutation.kind === 'lock' ? lockStartedMs : -Infinity,
-      deadlineMs: deadlineMs - reserveMs,
-      priorityTime,
+      ...queuePosition(context, pending),
+      deadlineMs: waitUntilMs,
       isWrite: true,
       resume: (mayBeStale) => {
-        if (context.ring.isAt(key, pending.replicas)) new MutationCall(context, { ...member, mayBeStale }).start();
+        if (context.ring.isAt(key, pending.replicas))
+          new MutationCall(context, {
+            ...member,
+            pending: withTimeToFinish(context, pending),
+            mayBeStale,
+            waitUntilMs,
+          }).start();
         else pending.answer(refusals.stillLocked(mayHaveApplied));
       },
       timeOut: () => pending.answer(refusals.stillLocked(mayHaveApplied)),

@@ -63,7 +63,7 @@ export abstract class Attempts {
   ) {
     const { request, deadlineMs } = pending;
     this.#validation = new Validation((...args) => this.read(...args), request.hasFirstReads === true);
-    this.#lockDeadlineMs = deadlineMs - (isReadOnly ? 0 : commitReserveMs(deps.context, pending));
+    this.#lockDeadlineMs = deadlineMs - (isReadOnly ? 0 : commitReserveMs(deps, pending));
   }
 
   /** Returns the operation under which the next attempt commits. */
@@ -161,7 +161,7 @@ export abstract class Attempts {
   }
 
   #lock(division: Division, generation: number): void {
-    const { calls, context, releases } = this.deps;
+    const { calls, context, releases, slots } = this.deps;
     const { slot, pending } = this;
     const retries = this.#attempts++;
     // A repeated attempt keeps the age of its transaction (rule T16).
@@ -169,7 +169,7 @@ export abstract class Attempts {
       retries === 0 ? calls.newId('') : context.mint.backdated(pending.request.operation.id.time);
     const attempt = { time, incarnation, slot, generation };
     const items = division.locked;
-    const roundTripMs = farthestMs(context, pending.replicas);
+    const roundTripMs = Math.max(farthestMs(context, pending.replicas), Math.floor(slots.writeMs));
     let locks: LockReplies | undefined;
     let first: Verdict | undefined;
     const proceed = (): void => {

@@ -5,18 +5,24 @@ import { shortfallOf } from '../requests/consensus-reply.js';
 import { reachesMajority, type CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
+import type { Slots } from './slots.js';
 
-/** Covers disks and busy nodes, which round-trip times do not show. */
+/** Covers a commit that is slower than usual. */
 const RESERVE_MS = 500;
 const RESERVE_SHARE = 0.2;
 /** A prepare and an accept. */
 const COMMIT_ROUND_TRIPS = 2;
 
 /** Returns how much of a transaction's timeout is kept for its commit, and for the reply to a forwarding node. */
-export function commitReserveMs(context: CoordinatorContext, { request, replicas, source }: PendingRequest): number {
+export function commitReserveMs(
+  { context, slots }: { readonly context: CoordinatorContext; readonly slots: Slots },
+  { request, replicas, source }: PendingRequest,
+): number {
   const roundsMs = COMMIT_ROUND_TRIPS * quorumDistanceMs(context, replicas, majority(replicas.length));
   const hopMs = source.origin === 'peer' ? distanceMs(context, source.connection) : 0;
-  return roundsMs + hopMs + Math.min(RESERVE_MS, RESERVE_SHARE * request.timeoutMs);
+  // Only a commit corrects the average, so a high one must not prevent all commits.
+  const recentMs = Math.min(2 * slots.writeMs, RESERVE_SHARE * request.timeoutMs);
+  return Math.max(roundsMs, recentMs) + hopMs + Math.min(RESERVE_MS, RESERVE_SHARE * request.timeoutMs);
 }
 
 /** Returns an error if the transaction's slot has no majority. Nobody could recover the locks of its commit. */

@@ -11,6 +11,8 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { InternalCalls } from './internal-calls.js';
 
 const COMMITS_MAX = 1_024;
+/** The weight of the latest write in the moving average. */
+const LATEST_WEIGHT = 0.25;
 
 /** A slot's value, with the condition that makes a write replace exactly this value. */
 export interface SlotView {
@@ -29,6 +31,9 @@ export interface Decision {
 type Done = (reply: Reply) => void;
 
 export class Slots {
+  /** A moving average of the time to replace a slot. Unlike a round-trip time, it includes disks and load. */
+  writeMs = 0;
+
   constructor(
     private readonly context: CoordinatorContext,
     private readonly calls: InternalCalls,
@@ -57,7 +62,12 @@ export class Slots {
     if (next.commits.length > COMMITS_MAX || value.length > VALUE_BYTES_MAX)
       return done(refusals.overloaded('too many committed transactions are waiting for a replica or a backup'));
     const put = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect, isTentative: true } as const;
-    this.#write(number, put, decision, deadlineMs, done);
+    const { clock } = this.context;
+    const startedMs = clock.monotonicMs();
+    this.#write(number, put, decision, deadlineMs, (reply) => {
+      if (reply.kind === 'mutated') this.writeMs += LATEST_WEIGHT * (clock.monotonicMs() - startedMs - this.writeMs);
+      done(reply);
+    });
   }
 
   /** Records the decision as a failed condition, unless it already has an outcome. */

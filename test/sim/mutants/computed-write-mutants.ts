@@ -35,8 +35,8 @@ export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: str
   {
     name: 'a plain write that queues behind waiting locks',
     scenario: 'plain write before a waiting lock',
-    file: 'node/requests/mutation-call',
-    find: 'lockStartedMs : -Infinity',
-    by: 'lockStartedMs : startedMs',
+    file: 'node/requests/waiting-write',
+    find: 'startedMs: -Infinity',
+    by: 'startedMs',
   },
 ];

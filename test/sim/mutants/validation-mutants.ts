@@ -139,7 +139,21 @@ export const VALIDATION_MUTANTS: readonly (Mutant & { readonly scenario: string 
     name: 'an attempt that commits at its deadline',
     scenario: 'S22',
     file: 'node/transaction/attempts',
-    find: 'commitReserveMs(deps.context, pending)',
+    find: 'commitReserveMs(deps, pending)',
     by: '0',
+  },
+  {
+    name: 'a takeover of a write that waits for a lock',
+    scenario: 'forwarded write behind a lock',
+    file: 'node/requests/forwarded-write',
+    find: 'context.replica.cachedNewest(pending.key)?.state?.intent == null',
+    by: 'true',
+  },
+  {
+    name: 'a resumed write without time to finish',
+    scenario: 'resumed write',
+    file: 'node/requests/waiting-write',
+    find: 'timeoutMs <= request.timeoutMs',
+    by: 'true',
   },
 ];

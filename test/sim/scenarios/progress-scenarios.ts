@@ -6,7 +6,7 @@ import { BOTH_ZERO } from './transaction-setups.js';
 const SIX_LOCKED = `
       nodes 4${BOTH_ZERO}
       hold forward:n4>n2
-      a: atomic x=1 y?w wide via n4         => waiting`;
+      a: atomic x=1 y?w wide slot n4,n2,n3 via n4 => waiting`;
 
 export const PROGRESS_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -60,6 +60,34 @@ export const PROGRESS_SCENARIOS: readonly DirectedScenario[] = [
       run 200ms
       a                                     => UNAVAILABLE
       locked                                => none
+    `,
+  },
+  {
+    name: 'forwarded write behind a lock',
+    title: 'a replica does not take over a forwarded write that waits for a lock',
+    text: `${SIX_LOCKED}
+      cut prepare:n2>n1 prepare:n2>n3 prepare:n3>n1 prepare:n3>n2 # only n1 can run a write
+      b: put x 2 within 220ms via n3        => waiting
+      run 70ms
+      c: put x 3 via n3 meanwhile
+      heal forward:n4>n2
+      run 50ms
+      b                                     => ok linearizable
+      c                                     => ok linearizable
+    `,
+  },
+  {
+    name: 'resumed write',
+    title: 'a write that has waited for a lock may finish after its deadline',
+    text: `${SIX_LOCKED}
+      b: put x 2 within 200ms via n1        => waiting
+      run 50ms
+      hold accept:n1>n2 accept:n1>n3
+      heal forward:n4>n2
+      run 130ms
+      heal
+      run 20ms
+      b                                     => ok linearizable
     `,
   },
   {

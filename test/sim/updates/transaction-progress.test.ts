@@ -125,6 +125,21 @@ for (const [layout, connect] of Object.entries(LAYOUTS)) {
   });
 }
 
+scenario('on slow disks, increments that wait behind commits have known outcomes', async (t, simulation) => {
+  const db = await simulation.connect();
+  await fill(db, ['total']);
+  for (const { disk } of simulation.cluster.nodes) disk.speed.writeMs = 100;
+  const errors = await errorsOf([
+    ...upTo(900).map((n) => simulation.sleep(7 * n).then(() => db.increment('total'))),
+    ...upTo(30).map((n) =>
+      simulation.sleep(200 * n).then(() => db.atomic().increment('total').put(`entry/${n}`, n).commit()),
+    ),
+  ]);
+  t.deepEqual(errors.filter(({ definite }) => !definite).map(String), []);
+  t.true(errors.length < 30, `${errors.length} failed`);
+  t.deepEqual(await valuesOf(db, 'total'), [930 - errors.length]);
+});
+
 for (const policy of ['PC/EC', 'PA/EL'] as const)
   test.serial(`under ${policy}, reading absent keys stores nothing, even beside a key that keeps changing`, (t) =>
     new SdkSimulation(1, policy).run(async (simulation) => {
