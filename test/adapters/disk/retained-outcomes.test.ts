@@ -15,9 +15,11 @@ const RECORDS = [null, new Uint8Array(3), new Uint8Array(600)].map((value) =>
 );
 const CHANGES = KEYS.map((key, at) => ({ key, record: RECORDS[at]! }));
 
-function formatOf(folder: string): Promise<string | undefined> {
+async function formatOf(folder: string): Promise<string | undefined> {
   const level = new Level(folder);
-  return level.get(FORMAT_KEY).finally(() => level.close());
+  const format = await level.get(FORMAT_KEY);
+  await level.close();
+  return format;
 }
 
 test('retained outcomes need format 5, and a rollback removes them from stored and replayed records', async (t) => {
