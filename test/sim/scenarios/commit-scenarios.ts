@@ -141,6 +141,7 @@ export const COMMIT_SCENARIOS: readonly DirectedScenario[] = [
     name: 'S6',
     title: 'a preempted owner evaluates the check of a lock again',
     text: `
+      checks locked
       z: put x 0 at ALL via n1              => ok linearizable
       cut prepare:n2>n1 accept:n2>n1
       b: put x 5 via n2                     => ok linearizable
