@@ -55,12 +55,12 @@ async function rewrite(client: Client, key: string, timeoutMs: number): Promise<
 
 async function asCommit(reader: Client, { from, to, amount, options }: Transfer): Promise<Send> {
   const [payer, payee] = await reader.snapshot<number>([from, to], { timeoutMs: options.timeoutMs });
-  const [debited, credited] = balancesAfter(amount, payer!.value, payee!.value);
+  const [debited, credited] = balancesAfter(amount, payer.value, payee.value);
   return (client) =>
     client
       .atomic()
-      .check(from, expectationOf(payer!))
-      .check(to, expectationOf(payee!))
+      .check(from, expectationOf(payer))
+      .check(to, expectationOf(payee))
       .put(from, debited)
       .put(to, credited)
       .commit(options);

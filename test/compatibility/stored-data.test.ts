@@ -32,8 +32,8 @@ async function assertComplete(t: ExecutionContext, cluster: LocalCluster, expect
   t.is((await root.get('large')).value, LARGE_VALUE);
   t.is((await root.increment('counter')).value, 6);
   const [first, second] = await root.snapshot(PAIR);
-  t.true(first!.found);
-  t.is(first!.value, second!.value);
+  t.true(first.found);
+  t.is(first.value, second.value);
 }
 
 for (const release of readdirSync(RECORDINGS)) {

@@ -122,7 +122,7 @@ export const transactionCases: Cases = {
     const transfer = async (client: Client, from: string, to: string, amount: number): Promise<void> => {
       await client.transaction(async (tx) => [await add(tx, from, -amount), await add(tx, to, amount)]);
       const [first, second] = await client.snapshot<number>([a, b]);
-      t.is(first!.value! + second!.value!, 0);
+      t.is(first.value! + second.value!, 0);
     };
     await Promise.all([db, other, db].flatMap((client) => [transfer(client, a, b, 3), transfer(client, b, a, 1)]));
     t.deepEqual(await valuesOf(db, a, b), [-6, 6]);

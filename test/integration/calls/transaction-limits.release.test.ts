@@ -51,7 +51,7 @@ test.serial('1 MiB replaces a value of 1 MiB, and a larger commit or snapshot is
   const large = Buffer.alloc(MIB, 2);
   await db.put(a, Buffer.alloc(MIB, 1));
   await db.atomic().put(a, large).commit({ opId });
-  t.true(large.equals((await db.snapshot<Buffer>([a, b]))[0]!.value!));
+  t.true(large.equals((await db.snapshot<Buffer>([a, b]))[0].value!));
   const tooLarge = { code: 'INVALID_ARGUMENT', message: /at most 1048576 bytes together/ };
   await t.throwsAsync(db.atomic().put(a, large).put(b, Buffer.alloc(1)).commit(), tooLarge);
   await db.create(b, Buffer.alloc(1));

@@ -49,7 +49,7 @@ async function readBack(db: Client, key: string, value: unknown): Promise<Record
   Object.assign(read, { 'cache miss': fetched.value, 'shared read': shared.value, fresh: cache.fresh(key)?.value });
   read['revalidated'] = (await cache.get(key, { maxAgeMs: 0 })).value;
   read['session'] = (await db.session().get(key)).value;
-  read['snapshot'] = (await db.snapshot([key]))[0]!.value;
+  read['snapshot'] = (await db.snapshot([key]))[0].value;
   for (const [name, store] of Object.entries({ client: db, collection: all as unknown as Client })) {
     read[`${name} get`] = (await store.get(key)).value;
     read[`${name} getMany`] = (await store.getMany([key]))[0]!.result!.value;
