@@ -16,7 +16,7 @@ const NO_EFFECT_OF_TX = '$1o write of `tx` was applied (writes made directly thr
 
 /** One per client. */
 export class DirectWrites {
-  /** The writes that the client has started while a function was running, whoever made them. */
+  /** The writes that the client has started while a function was running, including unrelated ones. */
   count = 0;
   #running = 0;
   #inspectionsLeft = 0;

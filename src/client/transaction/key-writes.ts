@@ -19,7 +19,7 @@ export const DELETION: ValueWrite = { value: null, encoding: 'bytes', ttlMs: 0 }
 /** Has several entries only if an increment is refused, or if their effect depends on the stored value. */
 export type KeyWrites = readonly [ItemWrite, ...ItemWrite[]];
 
-/** The arguments are promises while an asynchronous schema validates a value. Whoever awaits the result gets its error. */
+/** The arguments are promises while an asynchronous schema validates a value. The result then rejects with its error. */
 export function appendWrite(
   earlier: MaybePromise<KeyWrites> | undefined,
   next: MaybePromise<ItemWrite>,
