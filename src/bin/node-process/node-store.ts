@@ -92,12 +92,15 @@ export async function openNodeStore({
     const disk = space === undefined ? files : walWaitingForSpace(files, space);
     const backing = space === undefined ? store : storeWaitingForSpace(store, space, storeFolder);
     const probePeriodMs = compaction && PROBE_PERIOD_MS;
-    return await new Promise((resolve, reject) => {
+    const walStore = await new Promise<WalStore>((resolve, reject) => {
       openWalStore({ probePeriodMs, ...options, store: backing, disk, codec: recordCodec, confirm }, (opened) => {
         if (opened instanceof Error) reject(opened);
         else resolve(opened);
       });
     });
+    // An older release cannot replay retained outcomes. A log that may have lost entries keeps that evidence for now.
+    if (recordHeaders === 'remove' && walStore.isIntact) await walStore.checkpointReplayed();
+    return walStore;
   } catch (error) {
     await store.close();
     files?.close();
