@@ -119,6 +119,7 @@ Examples:
   npm run bench -- --peers --check-marks --markdown peers.md
   npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
   npm run bench -- --capacity --sizes 200000 --only gets,restart --data filled --baseline ../before
+  npm run bench -- --capacity --sizes 320000 --value-bytes 32768 --only copy,count,lost-disk
   npm run bench -- --scans --keys 100000 --deleted 5000
   npm run bench -- --baseline ../before --check-marks
   npm run bench -- --profile profiles

@@ -9,15 +9,16 @@ import { OrphanCleanup } from '../cluster/processes/orphan-cleanup.js';
 const CLI = fileURLToPath(new URL('../src/bin/cli.js', import.meta.url));
 
 /** Runs a command to its end, and rejects if it fails. The command is killed if this process exits first. */
-export async function runCommand(...args: readonly string[]): Promise<void> {
+export function runCommand(...args: readonly string[]): Promise<unknown> {
+  return startCommand(...args).ended;
+}
+
+/** Like {@link runCommand}, for a caller that observes the process. */
+export function startCommand(...args: readonly string[]): { readonly pid: number; readonly ended: Promise<unknown> } {
   const running = promisify(execFile)(process.execPath, [CLI, ...args]);
-  const cleanup = new OrphanCleanup(undefined);
-  cleanup.watch({ pid: running.child.pid!, onExit: (run) => running.child.once('exit', run) });
-  try {
-    await running;
-  } finally {
-    await cleanup.finish();
-  }
+  const [cleanup, pid] = [new OrphanCleanup(undefined), running.child.pid!];
+  cleanup.watch({ pid, onExit: (run) => running.child.once('exit', run) });
+  return { pid, ended: running.finally(() => cleanup.finish()) };
 }
 
 /** A long-lived server command. */

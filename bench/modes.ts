@@ -43,7 +43,7 @@ const MODES: Readonly<Record<string, Mode>> = {
   // --capacity accepts --baseline as an option, so its entry must come first.
   '--capacity': {
     flags: [
-      '--sizes',
+      '--sizes', '--value-bytes',
       '--only',
       '--data',
       '--timeout',

@@ -15,6 +15,7 @@ import { thousands } from '../text/number-format.js';
 import { copyCluster, readFill } from './data-folder.js';
 import { capacityLine, verdictOf, type CapacityRow } from './results.js';
 import {
+  DEFAULT_VALUE_BYTES,
   INSERT_RATE,
   STEP_NAMES,
   type Figure,
@@ -27,7 +28,7 @@ const PROGRAM = fileURLToPath(new URL('./step-program.js', import.meta.url));
 const SIZES = [200_000, 2_000_000];
 const TIMEOUT_SECONDS = 900;
 
-type CapacityOptions = Pick<BenchOptions, 'sizes' | 'steps' | 'data' | 'timeout' | 'baseline' | 'seconds' | 'seed'>;
+type CapacityOptions = Pick<BenchOptions, 'sizes' | 'steps' | 'data' | 'timeout' | 'baseline' | 'seconds' | 'seed' | 'selection'>;
 
 interface Capacity {
   readonly machine: MachineFacts;
@@ -44,9 +45,13 @@ export async function measureCapacity(options: CapacityOptions): Promise<Capacit
   const cleanup = new OrphanCleanup(temporary);
   try {
     const machine = machineFacts(temporary, currentLoad());
-    const run = new CapacityRun(options, options.data === undefined ? temporary : parent, temporary);
-    for (const size of [...(options.sizes ?? SIZES)].sort((a, b) => a - b)) await run.measure(size);
-    return { machine, rows: run.rows };
+    const rows: CapacityRow[] = [];
+    for (const valueBytes of options.selection.valueBytes ?? [DEFAULT_VALUE_BYTES]) {
+      const run = new CapacityRun(options, valueBytes, options.data === undefined ? temporary : parent, temporary);
+      for (const size of [...(options.sizes ?? SIZES)].sort((a, b) => a - b)) await run.measure(size);
+      rows.push(...run.rows);
+    }
+    return { machine, rows };
   } finally {
     await cleanup.finish();
   }
@@ -57,6 +62,7 @@ class CapacityRun {
 
   constructor(
     private readonly options: CapacityOptions,
+    private readonly valueBytes: number,
     private readonly root: string,
     private readonly temporary: string,
   ) {}
@@ -71,12 +77,13 @@ class CapacityRun {
       else if (this.#stored(size) > 0) await this.#run(step, size, this.#stored(size));
       else this.#add({ keys: size, step, name: 'No keys were inserted.', verdict: 'skipped' });
     }
+    await rm(this.#backup, { recursive: true, force: true });
   }
 
   async #fill(size: number): Promise<void> {
     const folder = this.#folder(size);
     const smaller = readdirSync(this.root)
-      .map((name) => Number(/^keys-(\d+)$/.exec(name)?.[1]))
+      .map((name) => Number(/^keys-(\d+)/.exec(name)?.[1]))
       .filter((other) => other < size && this.#stored(other) === other);
     if (!existsSync(folder) && smaller.length > 0)
       renameSync(copyCluster(this.#folder(Math.max(...smaller)), join(this.temporary, 'grown')), folder);
@@ -103,14 +110,15 @@ class CapacityRun {
   /** `keys` is less than `size` if the inserts ran out of time. */
   async #run(step: StepName, size: number, keys: number): Promise<void> {
     const { seconds, seed, baseline, timeout = TIMEOUT_SECONDS } = this.options;
-    const [scratch, backup] = [join(this.temporary, `${step}-${size}`), join(this.temporary, `saved-${size}`)];
+    const scratch = join(this.temporary, `${step}-${size}`);
     const timeoutMs = Math.round(timeout * 1_000);
     const plan: StepPlan = {
       step,
       keys,
+      valueBytes: this.valueBytes,
       data: this.#folder(size),
       scratch,
-      backup,
+      backup: this.#backup,
       seconds,
       timeoutMs,
       seed,
@@ -136,8 +144,12 @@ class CapacityRun {
     await rm(scratch, { recursive: true, force: true, maxRetries: 10 });
   }
 
+  get #backup(): string {
+    return join(this.temporary, 'saved');
+  }
+
   #folder(size: number): string {
-    return join(this.root, `keys-${size}`);
+    return join(this.root, this.valueBytes === DEFAULT_VALUE_BYTES ? `keys-${size}` : `keys-${size}-of-${this.valueBytes}`);
   }
 
   #stored(size: number): number {
@@ -154,7 +166,8 @@ class CapacityRun {
     this.#add({ keys, step, ...figure, verdict: verdictOf(figure) });
   }
 
-  #add(row: CapacityRow): void {
+  #add(result: Omit<CapacityRow, 'valueBytes'>): void {
+    const row = { ...result, valueBytes: this.valueBytes };
     this.rows.push(row);
     process.stderr.write(`${capacityLine(row)}\n`);
   }

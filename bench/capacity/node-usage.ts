@@ -1,10 +1,13 @@
 /** Sizes node processes for 1 GiB, and reads their memory use and written bytes from Linux's /proc. */
 import { readFileSync } from 'node:fs';
-import type { LocalCluster } from '../../cluster/index.js';
 import type { StepContext } from '../load/capacity-step.js';
 
 const MEMORY_MIB = 1_024;
 const SAMPLE_MS = 200;
+
+interface Processes {
+  readonly nodes: readonly { readonly pid?: number | undefined }[];
+}
 
 /** Gives later child processes the memory limit and heap size that they would see in a container. */
 export function sizeChildProcesses(): void {
@@ -13,7 +16,7 @@ export function sizeChildProcesses(): void {
 }
 
 /** Returns a field of /proc/PID/FILE for each node that has the file. */
-export function procFields({ nodes }: LocalCluster, file: 'status' | 'io', field: string): number[] {
+export function procFields({ nodes }: Processes, file: 'status' | 'io', field: string): number[] {
   return nodes.flatMap(({ pid }) => {
     try {
       const match = new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/${file}`, 'utf8'));
@@ -26,7 +29,7 @@ export function procFields({ nodes }: LocalCluster, file: 'status' | 'io', field
 
 /** Runs `work`, and reports the highest memory use of any node during it. */
 export async function withPeakMemory(
-  cluster: LocalCluster,
+  cluster: Processes,
   report: StepContext['report'],
   work: () => Promise<void>,
 ): Promise<void> {

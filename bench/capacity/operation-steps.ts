@@ -7,8 +7,8 @@ import { startCluster, type LocalCluster } from '../../cluster/index.js';
 import { readinessAt } from '../../cluster/processes/readiness.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import type { Client } from '../../src/index.js';
-import { runCommand } from '../command-process.js';
-import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
+import { runCommand, startCommand } from '../command-process.js';
+import { IncompressibleValues, SCATTERED_PREFIX, scatteredKey } from '../load/random-data.js';
 import { copyCluster } from './data-folder.js';
 import { awaitTrees, BULK, checkedGet, forEachIndex, underLoad } from './load.js';
 import { withPeakMemory } from './node-usage.js';
@@ -43,16 +43,33 @@ export function lostDisk(context: StepContext): Promise<void> {
 }
 
 export async function backup(context: StepContext): Promise<void> {
-  const { keys, scratch, report } = context;
-  await writeBackup(context);
+  const unfinished = join(context.scratch, 'backup');
+  await timeUnderLoad(context, copyOf(context), { name: 'seconds to back up' }, (cluster) =>
+    runCommand('backup', unfinished, '--cluster', cluster.file),
+  );
+  await rename(unfinished, context.backup);
+}
+
+export async function restore(context: StepContext): Promise<void> {
+  const { keys, valueBytes, scratch, report } = context;
+  if (!existsSync(context.backup)) await backup(context);
   const folder = join(scratch, 'restored');
-  const value = await secondsOf(() => runCommand('restore', context.backup, '--cluster', folder));
-  report({ name: 'seconds to restore three nodes', value });
+  const command = startCommand('restore', context.backup, '--cluster', folder);
+  await withPeakMemory({ nodes: [command] }, report, async () =>
+    report({ name: 'seconds to restore three nodes', value: await secondsOf(() => command.ended) }),
+  );
   const beganMs = performance.now();
   await using cluster = await startCluster({ folder });
-  report({ name: 'seconds to start the restored cluster', value: (performance.now() - beganMs) / 1_000 });
-  const client = await cluster.connect();
-  await forEachIndex(CHECKED_KEYS, (index) => checkedGet(client, Math.floor((index * keys) / CHECKED_KEYS), BULK));
+  await withPeakMemory(cluster, report, async () => {
+    await awaitTrees(cluster);
+    report({ name: 'seconds to start the restored cluster', value: (performance.now() - beganMs) / 1_000 });
+    const client = await cluster.connect();
+    const check = (at: number): Promise<void> =>
+      checkedGet(client, Math.floor((at * keys) / CHECKED_KEYS), valueBytes, BULK);
+    await forEachIndex(CHECKED_KEYS, check, { valueBytes });
+    const counted = await client.count({ prefix: SCATTERED_PREFIX });
+    if (counted !== keys) throw new Error(`The restored cluster has ${counted} keys.`);
+  });
 }
 
 export async function slowLink(context: StepContext): Promise<void> {
@@ -70,7 +87,7 @@ export async function slowLink(context: StepContext): Promise<void> {
 
 /** Restores the keys to six nodes in three zones, which is faster than inserting them again. */
 export async function lostZone(context: StepContext): Promise<void> {
-  if (!existsSync(context.backup)) await writeBackup(context);
+  if (!existsSync(context.backup)) await backup(context);
   const folder = join(context.scratch, 'zoned');
   const empty = await startCluster({ nodes: 6, zones: ['a', 'b', 'c'], folder });
   await empty.stop();
@@ -85,17 +102,6 @@ export async function lostZone(context: StepContext): Promise<void> {
 
 function copyOf({ data, scratch }: StepContext): string {
   return copyCluster(data, join(scratch, 'copy'));
-}
-
-async function writeBackup(context: StepContext): Promise<void> {
-  await using cluster = await startCluster({ folder: copyOf(context) });
-  await awaitTrees(cluster);
-  const unfinished = join(context.scratch, 'backup');
-  await withPeakMemory(cluster, context.report, async () => {
-    const value = await secondsOf(() => runCommand('backup', unfinished, '--cluster', cluster.file));
-    context.report({ name: 'seconds to back up', value });
-  });
-  await rename(unfinished, context.backup);
 }
 
 async function timeUnderLoad(

@@ -5,6 +5,7 @@ import type { Figure, StepName } from '../load/capacity-step.js';
 
 export interface CapacityRow extends Partial<Figure> {
   readonly keys: number;
+  readonly valueBytes: number;
   readonly step: StepName;
   /** The figure's name, or the reason why the step failed or was skipped. */
   readonly name: string;
@@ -18,21 +19,21 @@ export function verdictOf({ value, atLeast, atMost }: Figure): CapacityRow['verd
 }
 
 export function capacityLine(row: CapacityRow): string {
-  const [keys, ...rest] = cellsOf(row);
-  return [`${keys} keys`, ...rest.filter((cell) => cell !== '')].join(' | ');
+  const [keys, bytes, ...rest] = cellsOf(row);
+  return [`${keys} keys of ${bytes} bytes`, ...rest.filter((cell) => cell !== '')].join(' | ');
 }
 
 export function capacityTable(rows: readonly CapacityRow[]): string[] {
-  const titles = ['Keys', 'Step', 'Figure', 'Value', 'Target', 'Result'];
+  const titles = ['Keys', 'Bytes', 'Step', 'Figure', 'Value', 'Target', 'Result'];
   return alignedTable(
-    titles.map((title) => [title, title === 'Keys' || title === 'Value']),
+    titles.map((title) => [title, ['Keys', 'Bytes', 'Value'].includes(title)]),
     rows.map(cellsOf),
   );
 }
 
-function cellsOf({ keys, step, name, value, atLeast, atMost, verdict }: CapacityRow): string[] {
+function cellsOf({ keys, valueBytes, step, name, value, atLeast, atMost, verdict }: CapacityRow): string[] {
   const target =
     (atLeast === undefined ? '' : `at least ${atLeast}`) + (atMost === undefined ? '' : `at most ${atMost}`);
   const shown = value?.toLocaleString('en-US', { maximumFractionDigits: value < 100 ? 2 : 0 }) ?? '';
-  return [thousands(keys), step, name.replaceAll('\n', ' '), shown, target, verdict === 'no target' ? '' : verdict];
+  return [thousands(keys), thousands(valueBytes), step, name.replaceAll('\n', ' '), shown, target, verdict === 'no target' ? '' : verdict];
 }

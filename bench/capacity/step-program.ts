@@ -1,17 +1,20 @@
 /** Child process that runs one capacity step. Its servers end with it, so the parent can kill an overlong step. */
 import { sizeChildProcesses } from './node-usage.js';
-import { addNode, backup, lostDisk, lostZone, restart, slowLink } from './operation-steps.js';
+import { addNode, backup, lostDisk, lostZone, restart, restore, slowLink } from './operation-steps.js';
 import type { StepContext, StepMessage, StepName, StepPlan } from '../load/capacity-step.js';
-import { etcd, gets, idle, insert } from './storage-steps.js';
+import { copy, count, etcd, gets, idle, insert } from './storage-steps.js';
 
 const STEPS: Readonly<Record<StepName, (context: StepContext) => Promise<void>>> = {
   insert,
   etcd,
   gets,
+  copy,
+  count,
   restart,
   'add-node': addNode,
   'lost-disk': lostDisk,
   backup,
+  restore,
   'slow-link': slowLink,
   'lost-zone': lostZone,
   idle,

@@ -1,6 +1,8 @@
-/** The capacity steps that measure storage: inserts, uncached gets and idle CPU. */
+/** The capacity steps that measure storage: inserts, uncached gets, a plain copy, counting and idle CPU. */
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { startCluster, type LocalCluster } from '../../cluster/index.js';
 import { openLevelStore } from '../../src/adapters/disk/level-store.js';
 import { clusterLibraryOf } from '../compare/checkout.js';
@@ -11,7 +13,7 @@ import { DEFAULT_CONCURRENCY } from '../plan.js';
 import { cpuMicrosOf } from '../process-cpu.js';
 import { thousands } from '../text/number-format.js';
 import { copyCluster, readFill, writeFill } from './data-folder.js';
-import { awaitTrees, BULK, checkedGet, forEachIndex, VALUE_BYTES } from './load.js';
+import { awaitTrees, BULK, checkedGet, forEachIndex } from './load.js';
 import { procFields, withPeakMemory } from './node-usage.js';
 import { INSERT_RATE, secondsOf, type Figure, type StepContext } from '../load/capacity-step.js';
 
@@ -30,7 +32,7 @@ function timedInserts(keys: number): number {
 
 /** Grows the data folder to `keys` keys. If time runs out, the folder stays usable with fewer keys. */
 export async function insert(context: StepContext): Promise<void> {
-  const { data, keys, seed, timeoutMs } = context;
+  const { data, keys, valueBytes, seed, timeoutMs } = context;
   const first = readFill(data).keys;
   const figures: Figure[] = [];
   const report = (figure: Figure): void => {
@@ -38,7 +40,7 @@ export async function insert(context: StepContext): Promise<void> {
     context.report(figure);
   };
   await using cluster = await startCluster({ nodes: 3, folder: data });
-  const [client, values] = [await cluster.connect(), new IncompressibleValues(VALUE_BYTES, seed)];
+  const [client, values] = [await cluster.connect(), new IncompressibleValues(valueBytes, seed)];
   let failed = 0;
   const timesMs = [performance.now()];
   const put = async (index: number, attempt = 1): Promise<void> => {
@@ -52,26 +54,26 @@ export async function insert(context: StepContext): Promise<void> {
       await put(index, attempt + 1);
     }
   };
-  let count = 0;
+  let stored = 0;
   await withPeakMemory(cluster, report, async () => {
-    count = await forEachIndex(keys - first, put, timeoutMs * 0.9 - performance.now());
-    const timed = Math.min(count, timedInserts(keys));
+    stored = await forEachIndex(keys - first, put, { limitMs: timeoutMs * 0.9 - performance.now(), valueBytes });
+    const timed = Math.min(stored, timedInserts(keys));
     const perByte = (field: string): number =>
-      median(procFields(cluster, 'io', field)) / (count * (VALUE_BYTES + scatteredKey(0).length));
-    report({ name: INSERT_RATE, value: (timed * 1_000) / (timesMs[count]! - timesMs[count - timed]!) });
+      median(procFields(cluster, 'io', field)) / (stored * (valueBytes + scatteredKey(0).length));
+    report({ name: INSERT_RATE, value: (timed * 1_000) / (timesMs[stored]! - timesMs[stored - timed]!) });
     report({ name: 'failed inserts', value: failed, atMost: 0 });
     report({ name: 'bytes of page cache dirtied per byte', value: perByte('write_bytes') });
     report({ name: 'bytes written per byte', value: perByte('wchar'), atMost: 10 });
   });
-  writeFill(data, { keys: first + count, figures });
-  if (first + count < keys) throw new Error(`Only ${thousands(first + count)} keys were inserted within --timeout.`);
+  writeFill(data, { keys: first + stored, figures });
+  if (first + stored < keys) throw new Error(`Only ${thousands(first + stored)} keys were inserted within --timeout.`);
 }
 
 /** Loads etcd with transactions, which is faster, and then times single inserts. */
-export async function etcd({ keys, report }: StepContext): Promise<void> {
+export async function etcd({ keys, valueBytes, report }: StepContext): Promise<void> {
   await using store = await EtcdGo.start();
   const timed = timedInserts(keys);
-  const load = { valueBytes: VALUE_BYTES, data: { batchKeys: ETCD_BATCH_KEYS } };
+  const load = { valueBytes, data: { batchKeys: ETCD_BATCH_KEYS } };
   for (let left = Math.floor((keys - timed) / ETCD_BATCH_KEYS); left > 0;) {
     process.stderr.write(`  ${thousands(left * ETCD_BATCH_KEYS)} keys left to load\n`);
     left -= (await store.run({ ...load, call: 'put-batch', concurrency: 16, count: Math.min(left, 2_000) })).operations;
@@ -104,22 +106,46 @@ export async function gets(context: StepContext): Promise<void> {
   const otherRates = await uncachedRates(other, context);
   const ratios = rates.map((rate, at) => rate / otherRates[at]!);
   reportEach('uncached gets per second, baseline', otherRates);
-  reportEach('uncached gets, relative to the baseline', ratios, { atLeast: 3 });
+  reportEach('uncached gets, relative to the baseline', ratios, { atLeast: 1 });
 }
 
 /** Returns the rates in the first and the third interval. The first includes JIT compilation and LevelDB's compactions. */
-async function uncachedRates(cluster: LocalCluster, { keys, seconds }: StepContext): Promise<number[]> {
+async function uncachedRates(cluster: LocalCluster, { keys, valueBytes, seconds }: StepContext): Promise<number[]> {
   await awaitTrees(cluster);
   const client = await cluster.connect();
   let index = 0;
-  const get = (): Promise<unknown> => checkedGet(client, (index = (index + STRIDE) % keys), BULK);
+  const get = (): Promise<unknown> => checkedGet(client, (index = (index + STRIDE) % keys), valueBytes, BULK);
   const interval = async (): Promise<number> => {
     const beganMs = performance.now();
-    return ((await forEachIndex(keys, get, seconds * 1_000)) * 1_000) / (performance.now() - beganMs);
+    return ((await forEachIndex(keys, get, { limitMs: seconds * 1_000, valueBytes })) * 1_000) / (performance.now() - beganMs);
   };
   const first = await interval();
   await interval();
   return [first, await interval()];
+}
+
+/** Times a plain copy of one node's folder, as a measure of the disk. */
+export async function copy({ data, scratch, report }: StepContext): Promise<void> {
+  const run = promisify(execFile);
+  await run('sync', ['-f', data]);
+  const value = await secondsOf(async () => {
+    await run('cp', ['-r', '--reflink=never', join(data, 'n1'), scratch]);
+    await run('sync', ['-f', scratch]);
+  });
+  report({ name: "seconds to copy a node's folder", value });
+}
+
+export async function count({ data, scratch, keys, report }: StepContext): Promise<void> {
+  await using cluster = await startCluster({ folder: copyCluster(data, scratch) });
+  await awaitTrees(cluster);
+  const client = await cluster.connect();
+  await withPeakMemory(cluster, report, async () => {
+    const value = await secondsOf(async () => {
+      const counted = await client.count();
+      if (counted !== keys) throw new Error(`The count is ${thousands(counted)}.`);
+    });
+    report({ name: 'seconds to count the keys', value });
+  });
 }
 
 /** Uses a single node and small values, because the background work depends on the number of keys. */

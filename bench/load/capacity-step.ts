@@ -4,10 +4,13 @@ export const STEP_NAMES = [
   'insert',
   'etcd',
   'gets',
+  'copy',
+  'count',
   'restart',
   'add-node',
   'lost-disk',
   'backup',
+  'restore',
   'slow-link',
   'lost-zone',
   'idle',
@@ -21,6 +24,7 @@ export function isStepName(text: string): text is StepName {
 export interface StepPlan {
   readonly step: StepName;
   readonly keys: number;
+  readonly valueBytes: number;
   /** The filled cluster. Only the `insert` step changes this folder. */
   readonly data: string;
   /** A folder that is deleted after the step. */
@@ -47,6 +51,7 @@ export interface StepContext extends StepPlan {
 export type StepMessage = { readonly figure: Figure } | { readonly failure: string };
 
 export const INSERT_RATE = 'inserts per second';
+export const DEFAULT_VALUE_BYTES = 1_024;
 
 export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   const beganMs = performance.now();

@@ -4,9 +4,11 @@ import { createCipheriv, createHash, hash } from 'node:crypto';
 /** Far larger than the window of a block compressor, so that repeated bytes are too far apart to be found. */
 const POOL_BYTES = 16 * 1024 * 1024;
 
+export const SCATTERED_PREFIX = 'new-';
+
 /** Returns a distinct key for each index. Consecutive indexes are far apart in key order. */
 export function scatteredKey(index: number): string {
-  return `new-${hash('md5', String(index))}`;
+  return SCATTERED_PREFIX + hash('md5', String(index));
 }
 
 export class IncompressibleValues {
