@@ -43,7 +43,8 @@ const MODES: Readonly<Record<string, Mode>> = {
   // --capacity accepts --baseline as an option, so its entry must come first.
   '--capacity': {
     flags: [
-      '--sizes', '--value-bytes',
+      '--sizes',
+      '--value-bytes',
       '--only',
       '--data',
       '--timeout',

@@ -28,7 +28,10 @@ const PROGRAM = fileURLToPath(new URL('./step-program.js', import.meta.url));
 const SIZES = [200_000, 2_000_000];
 const TIMEOUT_SECONDS = 900;
 
-type CapacityOptions = Pick<BenchOptions, 'sizes' | 'steps' | 'data' | 'timeout' | 'baseline' | 'seconds' | 'seed' | 'selection'>;
+type CapacityOptions = Pick<
+  BenchOptions,
+  'sizes' | 'steps' | 'data' | 'timeout' | 'baseline' | 'seconds' | 'seed' | 'selection'
+>;
 
 interface Capacity {
   readonly machine: MachineFacts;
@@ -149,7 +152,10 @@ class CapacityRun {
   }
 
   #folder(size: number): string {
-    return join(this.root, this.valueBytes === DEFAULT_VALUE_BYTES ? `keys-${size}` : `keys-${size}-of-${this.valueBytes}`);
+    return join(
+      this.root,
+      this.valueBytes === DEFAULT_VALUE_BYTES ? `keys-${size}` : `keys-${size}-of-${this.valueBytes}`,
+    );
   }
 
   #stored(size: number): number {

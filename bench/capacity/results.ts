@@ -35,5 +35,13 @@ function cellsOf({ keys, valueBytes, step, name, value, atLeast, atMost, verdict
   const target =
     (atLeast === undefined ? '' : `at least ${atLeast}`) + (atMost === undefined ? '' : `at most ${atMost}`);
   const shown = value?.toLocaleString('en-US', { maximumFractionDigits: value < 100 ? 2 : 0 }) ?? '';
-  return [thousands(keys), thousands(valueBytes), step, name.replaceAll('\n', ' '), shown, target, verdict === 'no target' ? '' : verdict];
+  return [
+    thousands(keys),
+    thousands(valueBytes),
+    step,
+    name.replaceAll('\n', ' '),
+    shown,
+    target,
+    verdict === 'no target' ? '' : verdict,
+  ];
 }

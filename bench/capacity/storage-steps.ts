@@ -117,7 +117,10 @@ async function uncachedRates(cluster: LocalCluster, { keys, valueBytes, seconds 
   const get = (): Promise<unknown> => checkedGet(client, (index = (index + STRIDE) % keys), valueBytes, BULK);
   const interval = async (): Promise<number> => {
     const beganMs = performance.now();
-    return ((await forEachIndex(keys, get, { limitMs: seconds * 1_000, valueBytes })) * 1_000) / (performance.now() - beganMs);
+    return (
+      ((await forEachIndex(keys, get, { limitMs: seconds * 1_000, valueBytes })) * 1_000) /
+      (performance.now() - beganMs)
+    );
   };
   const first = await interval();
   await interval();

@@ -1,7 +1,7 @@
 import { LARGE_VALUE_BYTES_MIN } from '../core/defaults.js';
 import type { Micros } from '../core/register/ballot.js';
 import type { KeyRange } from '../core/scan/key-range.js';
-import type { ReplicaRecord } from '../core/register/register.js';
+import type { RecordHeader, ReplicaRecord } from '../core/register/register.js';
 
 export interface StoreEntry {
   readonly key: string;
@@ -95,13 +95,29 @@ export interface RecordPage {
 }
 
 /** The records at the start of a key range, in scan order. */
-export interface RangePage {
-  readonly entries: readonly StoreEntry[];
+export interface RangePage<Entry = StoreEntry> {
+  readonly entries: readonly Entry[];
   /** The last key examined; null at the end of the range. */
   readonly through: string | null;
 }
 
-export const NO_ENTRIES: RangePage = { entries: [], through: null };
+export const NO_ENTRIES: RangePage<never> = { entries: [], through: null };
+
+export interface HeaderQuery {
+  /** The maximum number of keys. */
+  readonly limit: number;
+  /** Selects the keys whose whole record is needed too. No other value is read. It must have no side effects. */
+  readonly selects?: ((key: string) => boolean) | undefined;
+  /** The page may end once the selected records exceed this size. Without `selects`, all records count. */
+  readonly bytesMax?: number | undefined;
+}
+
+export interface HeaderEntry {
+  readonly key: string;
+  readonly header: RecordHeader;
+  /** The whole record, with its operation window, if the key is selected. */
+  readonly record: ReplicaRecord | undefined;
+}
 
 /** An entry of the expiry index. Its time is the state's `sweepAt`, so it also lists the locks of transactions. */
 export interface Expiry {
@@ -144,6 +160,8 @@ export interface Store {
   readonly summary?: SummaryStore | undefined;
   /** Reads one record per key, or undefined for a missing key. Sees every completed write. */
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void;
+  /** Like {@link read}, at a cost that does not depend on the size of the values. */
+  readHeaders(keys: readonly string[], done: Done<readonly (RecordHeader | undefined)[]>): void;
   /** Writes the batch atomically, and calls back after it is synced to disk (docs/protocol.md rule 3). */
   write(batch: StoreBatch, done: (error: Error | null) => void): void;
   /**
@@ -151,6 +169,8 @@ export interface Store {
    * every completed write. The records only serve reads: their operation windows may be missing.
    */
   range(range: KeyRange, limit: number, done: Done<RangePage>): void;
+  /** Like {@link range}, but reads only the values that the query selects. */
+  headers(range: KeyRange, query: HeaderQuery, done: Done<RangePage<HeaderEntry>>): void;
   /**
    * Pages through all records in key order, including tombstones and records with only a Paxos promise. Pass '' as
    * `after` to start. A page of large records may be shorter than `limit`.

@@ -11,7 +11,7 @@ import type {
   StoreBatch,
   StoreChange,
 } from '../../src/ports/store.js';
-import { listRecords } from '../sim/cluster/list-records.js';
+import { headerRangesOf, headerReadsOf, listRecords } from '../sim/cluster/list-records.js';
 import { InMemoryMetadata } from '../sim/cluster/in-memory-metadata.js';
 import type { Timeline } from './timeline.js';
 
@@ -38,6 +38,9 @@ export class FakeStore implements LoggedStore {
   #held: (() => void)[] = [];
 
   constructor(private readonly timeline: Timeline) {}
+
+  readonly readHeaders = headerReadsOf(this);
+  readonly headers = headerRangesOf(this);
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
     this.reads.push(keys);

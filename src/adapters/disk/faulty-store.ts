@@ -71,6 +71,8 @@ export class FaultyStore implements LoggedStore {
 
   readonly read: Store['read'] = (...asked) => this.real.read(...asked);
   readonly range: Store['range'] = (...asked) => this.real.range(...asked);
+  readonly readHeaders: Store['readHeaders'] = (...asked) => this.real.readHeaders(...asked);
+  readonly headers: Store['headers'] = (...asked) => this.real.headers(...asked);
   readonly scan: Store['scan'] = (...asked) => this.real.scan(...asked);
   readonly metadata: Store['metadata'] = (...asked) => this.real.metadata(...asked);
   readonly expiring: Store['expiring'] = (...asked) => this.real.expiring(...asked);

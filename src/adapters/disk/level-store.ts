@@ -3,11 +3,13 @@ import { closedFailure } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { endOfPrefix, type KeyRange } from '../../core/scan/key-range.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
-import type { ReplicaRecord } from '../../core/register/register.js';
+import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
 import {
   type Done,
   hasLargeValue,
   type Expiry,
+  type HeaderEntry,
+  type HeaderQuery,
   type MetadataEntry,
   type MetadataSpace,
   NO_ENTRIES,
@@ -15,7 +17,6 @@ import {
   type RecordPage,
   type Store,
   type StoreBatch,
-  type StoreEntry,
 } from '../../ports/store.js';
 import { CodecError } from '../wire/codec-error.js';
 import {
@@ -35,16 +36,15 @@ import {
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { readEntries, type Bounds } from './level-iterator.js';
 import { deleteLeftoverTables, tablesInUse } from './level-leftovers.js';
-import { LevelReader } from './level-reader.js';
+import { LevelRecords, READ_BYTES_MAX } from './level-records.js';
 import { LevelWriter, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
 import { decodeStoredRecord, viewRecord } from './record-codec.js';
 import { HeaderConversion } from './header-conversion.js';
 import { changesOf, metadataKey } from './level-changes.js';
-import { damagedRecord, isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
+import { isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
 import { LevelStoreFiles } from './store-files.js';
 import { ValueCollector } from './value-collector.js';
-import { pointerIn, recordAt, type ValuePointer } from './value-pointer.js';
 import { ValueFiles } from './value-files.js';
 import { ValueReader } from './value-reader.js';
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
@@ -97,12 +97,7 @@ async function closeAndThrow(store: Store, folder: string, error: unknown): Prom
  */
 const NEEDS_DRIVE_FLUSH = process.platform === 'darwin';
 
-/** A page of a scan ends once it exceeds this size, which bounds its memory if values are large. */
-const SCAN_BYTES_MAX = 4 * 1024 * 1024;
-
 type MakeWrite = (make: MakeChanges) => Promise<void>;
-
-const NO_RECORDS: RecordPage = { entries: [], more: false };
 
 class LevelStore implements ProvisionalStore {
   mayBeDamaged = false;
@@ -111,7 +106,7 @@ class LevelStore implements ProvisionalStore {
   readonly #options: LevelStoreOptions;
   readonly #database: LevelDatabase;
   readonly #folder: string;
-  readonly #reader: LevelReader;
+  readonly #records: LevelRecords;
   readonly #writer: LevelWriter;
   readonly #values: ValueFiles;
   readonly #valueReader: ValueReader;
@@ -132,11 +127,11 @@ class LevelStore implements ProvisionalStore {
     this.#options = options;
     this.#database = database;
     this.#folder = folder;
-    this.#reader = new LevelReader(database);
     this.#writer = new LevelWriter(database);
     this.#values = new ValueFiles(folder, options.valueFileBytes);
     this.#valueReader = new ValueReader(this.#values);
     this.#valueReader.isStrict = true;
+    this.#records = new LevelRecords(database, this.#valueReader);
     this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
     this.#mayStartHeaders = typeof recordHeaders === 'function' ? recordHeaders : () => false;
     const write: MakeWrite = (make) => this.#queued(make);
@@ -178,7 +173,11 @@ class LevelStore implements ProvisionalStore {
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
-    this.#answer(this.#readAll(keys), done, []);
+    this.#answer(() => this.#records.read(keys), done, []);
+  }
+
+  readHeaders(keys: readonly string[], done: Done<readonly (RecordHeader | undefined)[]>): void {
+    this.#answer(() => this.#records.readHeaders(keys), done, []);
   }
 
   write(given: StoreBatch, done: (error: Error | null) => void): void {
@@ -197,12 +196,20 @@ class LevelStore implements ProvisionalStore {
   }
 
   range(range: KeyRange, limit: number, done: Done<RangePage>): void {
-    this.#answer(this.#readRange(range, limit), done, NO_ENTRIES);
+    this.#answer(() => this.#records.page(boundsOf(range), limit, LISTED_BYTES_MAX, viewRecord), done, NO_ENTRIES);
+  }
+
+  headers(range: KeyRange, query: HeaderQuery, done: Done<RangePage<HeaderEntry>>): void {
+    this.#answer(() => this.#records.headers(boundsOf(range), query), done, NO_ENTRIES);
   }
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {
     const bounds = { gt: RECORD_PREFIX + after, lt: RECORDS_END };
-    this.#answer(this.#readPage(bounds, limit, SCAN_BYTES_MAX, decodeStoredRecord), done, NO_RECORDS);
+    this.#answer(
+      () => this.#records.page(bounds, limit, READ_BYTES_MAX, decodeStoredRecord),
+      (error, { entries, through }) => done(error, { entries, more: through !== null }),
+      NO_ENTRIES,
+    );
   }
 
   metadata(
@@ -212,11 +219,11 @@ class LevelStore implements ProvisionalStore {
     limit: number,
     done: Done<readonly MetadataEntry[]>,
   ): void {
-    this.#answer(this.#listMetadata(space, prefix, after, limit), done, []);
+    this.#answer(() => this.#listMetadata(space, prefix, after, limit), done, []);
   }
 
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
-    this.#answer(this.#listExpiries(after, until, limit), done, []);
+    this.#answer(() => this.#listExpiries(after, until, limit), done, []);
   }
 
   forgetExpiries(expiries: readonly Expiry[], done: (error: Error | null) => void): void {
@@ -281,63 +288,12 @@ class LevelStore implements ProvisionalStore {
   }
 
   async #listExpiries(after: Expiry | null, until: Micros, limit: number): Promise<Expiry[]> {
-    if (this.#closing !== undefined) throw closedFailure();
     const gt = after === null ? EXPIRY_PREFIX : expiryKey(after);
     const { entries } = await readEntries(this.#database, { gt, lt: expiriesFrom(until + 1) }, limit);
     return entries.map(([key]) => parseExpiryKey(key));
   }
 
-  async #readAll(keys: readonly string[]): Promise<(ReplicaRecord | undefined)[]> {
-    if (this.#closing !== undefined) throw closedFailure();
-    const values = await this.#reader.read(keys.map((key) => RECORD_PREFIX + key));
-    const pointers = values.map((bytes, at) => pointerIn(keys[at]!, bytes));
-    return this.#decodeAll(keys, values, pointers, decodeStoredRecord);
-  }
-
-  async #decodeAll(
-    keys: readonly string[],
-    stored: readonly (Uint8Array | undefined)[],
-    pointers: readonly (ValuePointer | undefined)[],
-    decode: typeof viewRecord,
-  ): Promise<(ReplicaRecord | undefined)[]> {
-    const entries = await this.#valueReader.read(pointers);
-    return keys.map((key, at) => {
-      const [bytes, pointer] = [stored[at], pointers[at]];
-      return pointer === undefined
-        ? bytes && decodeAt(key, bytes, decode)
-        : recordAt(key, pointer, entries[at], decode);
-    });
-  }
-
-  async #readRange({ from, to, reverse }: KeyRange, limit: number): Promise<RangePage> {
-    const bounds = { gte: RECORD_PREFIX + from, lt: to === '' ? RECORDS_END : RECORD_PREFIX + to, reverse };
-    const { entries, more } = await this.#readPage(bounds, limit, LISTED_BYTES_MAX, viewRecord);
-    return { entries, through: more ? entries.at(-1)!.key : null };
-  }
-
-  /** Reads `limit` records, or fewer once they exceed `bytesMax`. */
-  async #readPage(bounds: Bounds, limit: number, bytesMax: number, decode: typeof viewRecord): Promise<RecordPage> {
-    if (this.#closing !== undefined) throw closedFailure();
-    // Read one record beyond the limit, to find out whether the range continues.
-    const { entries, isCut } = await readEntries(this.#database, bounds, limit + 1, bytesMax);
-    const keys: string[] = [];
-    const stored: Uint8Array[] = [];
-    const pointers: (ValuePointer | undefined)[] = [];
-    let bytesRead = 0;
-    for (const [prefixed, bytes] of entries) {
-      if (keys.length === limit || bytesRead > bytesMax) break;
-      keys.push(prefixed.slice(RECORD_PREFIX.length));
-      stored.push(bytes);
-      pointers.push(pointerIn(keys.at(-1)!, bytes));
-      bytesRead += pointers.at(-1)?.recordBytes ?? bytes.length;
-    }
-    const more = isCut || keys.length < entries.length;
-    const records = await this.#decodeAll(keys, stored, pointers, decode);
-    return { entries: keys.map((key, at): StoreEntry => ({ key, record: records[at]! })), more };
-  }
-
   async #listMetadata(space: MetadataSpace, prefix: string, after: string, limit: number): Promise<MetadataEntry[]> {
-    if (this.#closing !== undefined) throw closedFailure();
     const first = metadataKey(space, '');
     const from = after === '' ? { gte: metadataKey(space, prefix) } : { gt: metadataKey(space, after) };
     const bounds = { ...from, lt: endOfPrefix(metadataKey(space, prefix)) };
@@ -345,7 +301,8 @@ class LevelStore implements ProvisionalStore {
     return entries.map(([name, bytes]): MetadataEntry => ({ name: name.slice(first.length), bytes }));
   }
 
-  #answer<T>(found: Promise<T>, done: Done<T>, nothing: T): void {
+  #answer<T>(read: () => Promise<T>, done: Done<T>, nothing: NoInfer<T>): void {
+    const found = this.#closing === undefined ? read() : Promise.reject(closedFailure());
     const ended = (): boolean => this.#reads.delete(found);
     this.#reads.add(found);
     found.then(ended, ended);
@@ -368,11 +325,6 @@ function withoutRetainedOutcomes(batch: StoreBatch): StoreBatch {
   };
 }
 
-function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {
-  try {
-    // LevelDB returns Buffers, which would deoptimize the decoders that V8 compiled for plain Uint8Arrays.
-    return decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
-  } catch (cause) {
-    throw damagedRecord(key, cause);
-  }
+function boundsOf({ from, to, reverse }: KeyRange): Bounds {
+  return { gte: RECORD_PREFIX + from, lt: to === '' ? RECORDS_END : RECORD_PREFIX + to, reverse };
 }

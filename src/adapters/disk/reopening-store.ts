@@ -52,6 +52,12 @@ export class ReopeningStore implements Store {
   readonly range: Store['range'] = (range, limit, done) =>
     this.#read((store, got) => store.range(range, limit, got), done, NO_ENTRIES);
 
+  readonly readHeaders: Store['readHeaders'] = (keys, done) =>
+    this.#read((store, got) => store.readHeaders(keys, got), done, []);
+
+  readonly headers: Store['headers'] = (range, query, done) =>
+    this.#read((store, got) => store.headers(range, query, got), done, NO_ENTRIES);
+
   readonly scan: Store['scan'] = (after, limit, done) =>
     this.#read((store, got) => store.scan(after, limit, got), done, { entries: [], more: false });
 

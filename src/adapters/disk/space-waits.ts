@@ -55,6 +55,8 @@ export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: str
     },
     read: (...asked) => store.read(...asked),
     range: (...asked) => store.range(...asked),
+    readHeaders: (...asked) => store.readHeaders(...asked),
+    headers: (...asked) => store.headers(...asked),
     scan: (...asked) => store.scan(...asked),
     metadata: (...asked) => store.metadata(...asked),
     expiring: (...asked) => store.expiring(...asked),

@@ -53,7 +53,7 @@ export function pointerIn(key: string, stored: Uint8Array | undefined): ValuePoi
 
 /** Returns the pointer's header as a damaged record. The pointer must have a header. */
 export function headerIn({ bytes }: ValuePointer): ReplicaRecord {
-  return recordCodec.read(bytes, HEADER_AT, bytes.length, 'full');
+  return recordCodec.read(bytes, HEADER_AT, bytes.length, 'lent');
 }
 
 /**

@@ -36,6 +36,14 @@ export interface ReplicaRecord {
   readonly maxOpTime: Micros;
 }
 
+/** The part of a record that a store can read without the value. It does not tell whether the value is intact. */
+export interface RecordHeader extends Omit<ReplicaRecord, 'state'> {
+  readonly state: Pick<
+    State,
+    'version' | 'hasValue' | 'hasPendingWrite' | 'expiresAt' | 'isExpired' | 'sweepAt' | 'opTimeMax'
+  > | null;
+}
+
 /** The acceptor's inputs other than the record. */
 export interface ReplicaContext {
   /** The replica's wall clock, which is read only when needed. */

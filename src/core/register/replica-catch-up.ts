@@ -1,6 +1,6 @@
 /** Merges peers' records into a replica that missed writes or lost data (docs/protocol.md rules 2d and 18d). */
 import { compareBallots, isNone, sameBallot, type Ballot, type Micros } from './ballot.js';
-import { atFloor, type ReplicaRecord } from './register.js';
+import { atFloor, type RecordHeader, type ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 
 /** A peer's record without its promised ballot. */
@@ -72,6 +72,6 @@ export function mergeForLearner(
  * Whether the record has a promised ballot or operation timestamp newer than its accepted state. Merkle tree comparison
  * cannot detect either.
  */
-export function isAhead({ promised, accepted, state, maxOpTime }: ReplicaRecord): boolean {
+export function isAhead({ promised, accepted, state, maxOpTime }: RecordHeader): boolean {
   return !sameBallot(promised, accepted) || maxOpTime > (state?.opTimeMax ?? 0);
 }

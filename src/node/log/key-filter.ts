@@ -116,7 +116,7 @@ export class KeyFilter {
   #scan(filter: BloomFilter, from: string, removedBefore: number): void {
     const { store, clock, journal } = this.#deps;
     const beganMs = clock.monotonicMs();
-    store.range({ from, to: '', reverse: false }, SCAN_PAGE, (error, { entries, through }) => {
+    store.headers({ from, to: '', reverse: false }, { limit: SCAN_PAGE }, (error, { entries, through }) => {
       if (filter !== this.#rebuilding) return;
       // The previous filter, if any, stays valid. The reads that need the unreadable records report the error.
       if (error !== null) {

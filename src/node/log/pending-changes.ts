@@ -102,13 +102,13 @@ export class PendingChanges {
    * Returns the unflushed changes for a read of the first `count` keys of a range, or undefined if there are none. Call
    * it before reading the backing store, like {@link pinnedLookup}.
    */
-  within(range: KeyRange, count: number): Unflushed | undefined {
+  within(range: KeyRange, count: number, reading: RecordReadMode): Unflushed | undefined {
     const [oldest, newest] = [this.#oldest, this.#newest];
     if (oldest.isEmpty && newest.isEmpty) return undefined;
     let keys = newest.added.within(range, count);
     if (oldest !== newest)
       keys = [...new Set([...oldest.added.within(range, count), ...keys])].sort((a, b) => compareIn(range, a, b));
-    return { keys, recordOf: (key) => newestFrom(oldest, key, 'windowless') };
+    return { keys, recordOf: (key) => newestFrom(oldest, key, reading) };
   }
 
   /**

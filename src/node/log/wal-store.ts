@@ -7,7 +7,7 @@ import { closedFailure } from '../../core/errors.js';
 import type { OnFatal } from '../../core/invariants.js';
 import { PayloadWriter } from '../../core/log/payload.js';
 import type { Micros } from '../../core/register/ballot.js';
-import type { ReplicaRecord } from '../../core/register/register.js';
+import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import { TransientFailure } from '../../core/transient-failure.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -15,6 +15,8 @@ import type { RecordCodec } from '../../ports/codecs.js';
 import type {
   Done,
   Expiry,
+  HeaderEntry,
+  HeaderQuery,
   LoggedStore,
   MetadataEntry,
   MetadataSpace,
@@ -22,6 +24,7 @@ import type {
   RecordPage,
   Store,
   StoreBatch,
+  StoreEntry,
   SummaryStore,
 } from '../../ports/store.js';
 import { writeBatch } from './batch-codec.js';
@@ -128,29 +131,38 @@ export class WalStore implements LoggedStore {
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
-    const { store, pending, filter, retries } = this.#deps;
-    const changed = keys.map((key) => {
-      const record = pending.record(key);
-      return record === undefined && !filter.mayContain(key) ? null : record;
-    });
-    const others = keys.filter((_, index) => changed[index] === undefined);
-    const read = (got: typeof done): void => store.read(others, got);
-    retries.run(read, (error, found) => {
-      if (error !== null) return done(error, []);
-      let next = 0;
-      done(
-        null,
-        changed.map((record) => (record === undefined ? found[next++] : this.#copyOf(record))),
-      );
-    });
+    const { store, codec } = this.#deps;
+    // Copy a pending record, so that a reader cannot mutate data that has yet to be flushed.
+    const copyOf = (record: ReplicaRecord): ReplicaRecord => codec.decode(codec.encode(record));
+    this.#lookUp(keys, (others, got) => store.read(others, got), copyOf, done);
+  }
+
+  readHeaders(keys: readonly string[], done: Done<readonly (RecordHeader | undefined)[]>): void {
+    const headerOf = (record: ReplicaRecord): RecordHeader => record;
+    this.#lookUp(keys, (others, got) => this.#deps.store.readHeaders(others, got), headerOf, done);
   }
 
   range(range: KeyRange, limit: number, done: Done<RangePage>): void {
     const { store, pending, clock } = this.#deps;
     if (!pending.sortSome()) return clock.defer(() => this.range(range, limit, done));
-    const unflushed = pending.within(range, limit + 1);
+    const unflushed = pending.within(range, limit + 1, 'windowless');
+    const entryOf = (key: string, record: ReplicaRecord): StoreEntry => ({ key, record });
     store.range(range, limit, (error, stored) => {
-      done(error, error === null && unflushed !== undefined ? overlay(stored, unflushed, range, limit) : stored);
+      done(error, error === null && unflushed ? overlay(stored, unflushed, range, limit, entryOf) : stored);
+    });
+  }
+
+  headers(range: KeyRange, query: HeaderQuery, done: Done<RangePage<HeaderEntry>>): void {
+    const { store, pending, clock } = this.#deps;
+    if (!pending.sortSome()) return clock.defer(() => this.headers(range, query, done));
+    const unflushed = pending.within(range, query.limit + 1, 'full');
+    const entryOf = (key: string, header: ReplicaRecord): HeaderEntry => ({
+      key,
+      header,
+      record: query.selects?.(key) === true ? header : undefined,
+    });
+    store.headers(range, query, (error, stored) => {
+      done(error, error === null && unflushed ? overlay(stored, unflushed, range, query.limit, entryOf) : stored);
     });
   }
 
@@ -303,9 +315,29 @@ export class WalStore implements LoggedStore {
     });
   }
 
-  /** Copies a pending record, so that a reader cannot mutate data that has yet to be flushed. */
-  #copyOf(record: ReplicaRecord | null): ReplicaRecord | undefined {
-    const { codec } = this.#deps;
-    return record === null ? undefined : codec.decode(codec.encode(record));
+  /** Answers from the memtable and the key filter, and asks the backing store for the other keys. */
+  #lookUp<T>(
+    keys: readonly string[],
+    ask: (others: readonly string[], done: Done<readonly (T | undefined)[]>) => void,
+    ofPending: (record: ReplicaRecord) => T,
+    done: Done<readonly (T | undefined)[]>,
+  ): void {
+    const { pending, filter, retries } = this.#deps;
+    const changed = keys.map((key) => {
+      const record = pending.record(key);
+      return record === undefined && !filter.mayContain(key) ? null : record;
+    });
+    const others = keys.filter((_, index) => changed[index] === undefined);
+    const read = (got: typeof done): void => ask(others, got);
+    retries.run(read, (error, found) => {
+      if (error !== null) return done(error, []);
+      let next = 0;
+      done(
+        null,
+        changed.map((record) =>
+          record === undefined ? found[next++] : record === null ? undefined : ofPending(record),
+        ),
+      );
+    });
   }
 }

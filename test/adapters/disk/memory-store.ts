@@ -15,6 +15,7 @@ import type {
   RecordPage,
   StoreBatch,
 } from '../../../src/ports/store.js';
+import { headerRangesOf, headerReadsOf } from '../../sim/cluster/list-records.js';
 import { NO_ENTRIES } from '../../../src/ports/store.js';
 import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { LISTED_BYTES_MAX } from '../../../src/core/defaults.js';
@@ -40,6 +41,9 @@ export class MemoryStore implements LoggedStore {
     this.#records = disk.records;
     this.#metadata = disk.metadata;
   }
+
+  readonly readHeaders = headerReadsOf(this);
+  readonly headers = headerRangesOf(this);
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
     const wanted = [...keys];

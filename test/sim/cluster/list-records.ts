@@ -1,10 +1,35 @@
+import { headerOf } from '../../../src/core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { compareIn, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
-import type { RangePage } from '../../../src/ports/store.js';
+import type { RangePage, Store } from '../../../src/ports/store.js';
 
 /** Implements `Store.range` (src/ports/store.ts) over a map of records. */
 export function listRecords(records: ReadonlyMap<string, ReplicaRecord>, range: KeyRange, limit: number): RangePage {
   const inOrder = [...records].filter(([key]) => isInRange(key, range)).sort(([a], [b]) => compareIn(range, a, b));
   const entries = inOrder.slice(0, limit).map(([key, record]) => ({ key, record }));
   return { entries, through: inOrder.length > limit ? entries.at(-1)!.key : null };
+}
+
+/** Implements `Store.readHeaders` with `read`. As on disk, the headers have no content. */
+export function headerReadsOf(store: Pick<Store, 'read'>): Store['readHeaders'] {
+  return (keys, done) =>
+    store.read(keys, (error, records) =>
+      done(
+        error,
+        records.map((one) => one && headerOf(one)),
+      ),
+    );
+}
+
+/** Implements `Store.headers` with a `range` that returns whole records. */
+export function headerRangesOf(store: Pick<Store, 'range'>): Store['headers'] {
+  return (range, { limit, selects }, done) =>
+    store.range(range, limit, (error, page) => {
+      const entries = page.entries.map(({ key, record }) => ({
+        key,
+        header: headerOf(record),
+        record: selects?.(key) === true ? record : undefined,
+      }));
+      done(error, { entries, through: page.through });
+    });
 }

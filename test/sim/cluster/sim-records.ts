@@ -4,7 +4,7 @@ import { headerOf, isDamaged } from '../../../src/core/register/damaged-record.j
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { Expiry, Store, StoreBatch } from '../../../src/ports/store.js';
 import type { Prng } from '../plan/prng.js';
-import { listRecords } from './list-records.js';
+import { headerRangesOf, headerReadsOf, listRecords } from './list-records.js';
 import { InMemoryMetadata } from './in-memory-metadata.js';
 import type { Host, Scheduler } from './scheduler.js';
 
@@ -75,10 +75,15 @@ export class SimRecords {
       this.#changes.push({ apply, done });
       if (this.#changes.length === 1) this.#writeNext(host);
     };
-    return {
+    const reads: Pick<Store, 'read' | 'range'> = {
       read: (keys, done) => answer(done, () => keys.map((key) => this.#records.get(key))),
-      write: (batch, done) => change(() => this.#write(batch), done),
       range: (range, limit, done) => answer(done, () => listRecords(this.#records, range, limit)),
+    };
+    return {
+      ...reads,
+      readHeaders: headerReadsOf(reads),
+      headers: headerRangesOf(reads),
+      write: (batch, done) => change(() => this.#write(batch), done),
       scan: (after, limit, done) => {
         const keys = [...this.#records.keys()].filter((key) => key > after).sort();
         const entries = keys.slice(0, limit).map((key) => ({ key, record: this.#records.get(key)! }));

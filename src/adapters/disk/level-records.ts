@@ -1,0 +1,107 @@
+/** Reads records and their headers from LevelDB. It follows a pointer into the value files only if it has to. */
+import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
+import type { HeaderEntry, HeaderQuery, RangePage, StoreEntry } from '../../ports/store.js';
+import { RECORD_PREFIX, type LevelDatabase } from './level-database.js';
+import { readEntries, type Bounds } from './level-iterator.js';
+import { LevelReader } from './level-reader.js';
+import { decodeStoredRecord, viewRecord } from './record-codec.js';
+import { damagedRecord } from './store-failures.js';
+import { headerIn, pointerIn, recordAt, type ValuePointer } from './value-pointer.js';
+import type { ValueReader } from './value-reader.js';
+
+/** A page ends once more than this has been read for it, which bounds its memory if values are large. */
+export const READ_BYTES_MAX = 4 * 1024 * 1024;
+
+type Decode = typeof viewRecord;
+
+/** What LevelDB holds for a key. */
+interface Stored {
+  readonly key: string;
+  readonly bytes: Uint8Array | undefined;
+  readonly pointer: ValuePointer | undefined;
+  /** False if the caller needs only the header. */
+  readonly isSelected: boolean;
+}
+
+const everyKey = (): boolean => true;
+
+export class LevelRecords {
+  readonly #reader: LevelReader;
+
+  constructor(
+    private readonly database: LevelDatabase,
+    private readonly values: ValueReader,
+  ) {
+    this.#reader = new LevelReader(database);
+  }
+
+  async read(keys: readonly string[]): Promise<(ReplicaRecord | undefined)[]> {
+    return this.#decode(await this.#lookUp(keys, true), decodeStoredRecord);
+  }
+
+  async readHeaders(keys: readonly string[]): Promise<(RecordHeader | undefined)[]> {
+    return this.#decode(await this.#lookUp(keys, false), viewRecord);
+  }
+
+  /** Reads `limit` records, or fewer once they exceed `bytesMax`. */
+  async page(bounds: Bounds, limit: number, bytesMax: number, decode: Decode): Promise<RangePage> {
+    const { entries, through } = await this.#list(bounds, { limit, bytesMax, selects: everyKey });
+    const records = await this.#decode(entries, decode);
+    return { entries: entries.map(({ key }, at): StoreEntry => ({ key, record: records[at]! })), through };
+  }
+
+  async headers(bounds: Bounds, query: HeaderQuery): Promise<RangePage<HeaderEntry>> {
+    const { entries, through } = await this.#list(bounds, query);
+    const records = await this.#decode(entries, viewRecord);
+    const entryOf = ({ key, isSelected }: Stored, at: number): HeaderEntry => ({
+      key,
+      header: records[at]!,
+      record: isSelected ? records[at] : undefined,
+    });
+    return { entries: entries.map(entryOf), through };
+  }
+
+  async #lookUp(keys: readonly string[], isSelected: boolean): Promise<Stored[]> {
+    const found = await this.#reader.read(keys.map((key) => RECORD_PREFIX + key));
+    return keys.map((key, at) => ({ key, bytes: found[at], pointer: pointerIn(key, found[at]), isSelected }));
+  }
+
+  async #list(bounds: Bounds, { limit, bytesMax = Infinity, selects }: HeaderQuery): Promise<RangePage<Stored>> {
+    // Read one record beyond the limit, to find out whether the range continues.
+    const found = await readEntries(this.database, bounds, limit + 1, Math.min(bytesMax, READ_BYTES_MAX));
+    const entries: Stored[] = [];
+    let [counted, toRead] = [0, 0];
+    for (const [prefixed, bytes] of found.entries) {
+      if (entries.length === limit || counted > bytesMax || toRead > READ_BYTES_MAX) break;
+      const key = prefixed.slice(RECORD_PREFIX.length);
+      const stored = { key, bytes, pointer: pointerIn(key, bytes), isSelected: selects?.(key) === true };
+      entries.push(stored);
+      if (selects === undefined || stored.isSelected) counted += stored.pointer?.recordBytes ?? bytes.length;
+      toRead += pointerToFollow(stored)?.recordBytes ?? 0;
+    }
+    return { entries, through: found.isCut || entries.length < found.entries.length ? entries.at(-1)!.key : null };
+  }
+
+  /** A header that was read by itself has the form of a damaged record, and must leave this class as a header. */
+  async #decode(found: readonly Stored[], decode: Decode): Promise<(ReplicaRecord | undefined)[]> {
+    const followed = found.map(pointerToFollow);
+    const entries = await this.values.read(followed);
+    return found.map(({ key, bytes, pointer }, at) => {
+      if (pointer === undefined) return bytes && decodeAt(key, bytes, decode);
+      return followed[at] === undefined ? headerIn(pointer) : recordAt(key, pointer, entries[at], decode);
+    });
+  }
+}
+
+function pointerToFollow({ pointer, isSelected }: Stored): ValuePointer | undefined {
+  return isSelected || pointer?.hasHeader === false ? pointer : undefined;
+}
+
+function decodeAt(key: string, bytes: Uint8Array, decode: Decode): ReplicaRecord {
+  try {
+    // LevelDB returns Buffers, which would deoptimize the decoders that V8 compiled for plain Uint8Arrays.
+    return decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
+  } catch (cause) {
+    throw damagedRecord(key, cause);
+  }
+}
