@@ -110,6 +110,8 @@ export interface HeaderQuery {
   readonly selects?: ((key: string) => boolean) | undefined;
   /** The page may end once the selected records exceed this size. Without `selects`, all records count. */
   readonly bytesMax?: number | undefined;
+  /** Makes all records count for `bytesMax`, so that the end of the page does not depend on `selects`. */
+  readonly countsAll?: boolean | undefined;
 }
 
 export interface HeaderEntry {

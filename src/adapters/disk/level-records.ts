@@ -6,7 +6,7 @@ import { readEntries, type Bounds } from './level-iterator.js';
 import { LevelReader } from './level-reader.js';
 import { decodeStoredRecord, viewRecord } from './record-codec.js';
 import { damagedRecord } from './store-failures.js';
-import { headerIn, pointerIn, recordAt, type ValuePointer } from './value-pointer.js';
+import { pointerIn, recordAt, recordHeaderIn, type ValuePointer } from './value-pointer.js';
 import type { ValueReader } from './value-reader.js';
 
 /** A page ends once more than this has been read for it, which bounds its memory if values are large. */
@@ -40,7 +40,9 @@ export class LevelRecords {
   }
 
   async readHeaders(keys: readonly string[]): Promise<(RecordHeader | undefined)[]> {
-    return this.#decode(await this.#lookUp(keys, false), viewRecord);
+    const found = await this.#lookUp(keys, false);
+    const records = await this.#decode(found, viewRecord);
+    return found.map(({ pointer }, at) => records[at] ?? (pointer && recordHeaderIn(pointer)));
   }
 
   /** Reads `limit` records, or fewer once they exceed `bytesMax`. */
@@ -53,9 +55,9 @@ export class LevelRecords {
   async headers(bounds: Bounds, query: HeaderQuery): Promise<RangePage<HeaderEntry>> {
     const { entries, through } = await this.#list(bounds, query);
     const records = await this.#decode(entries, viewRecord);
-    const entryOf = ({ key, isSelected }: Stored, at: number): HeaderEntry => ({
+    const entryOf = ({ key, pointer, isSelected }: Stored, at: number): HeaderEntry => ({
       key,
-      header: records[at]!,
+      header: records[at] ?? recordHeaderIn(pointer!),
       record: isSelected ? records[at] : undefined,
     });
     return { entries: entries.map(entryOf), through };
@@ -66,7 +68,8 @@ export class LevelRecords {
     return keys.map((key, at) => ({ key, bytes: found[at], pointer: pointerIn(key, found[at]), isSelected }));
   }
 
-  async #list(bounds: Bounds, { limit, bytesMax = Infinity, selects }: HeaderQuery): Promise<RangePage<Stored>> {
+  async #list(bounds: Bounds, query: HeaderQuery): Promise<RangePage<Stored>> {
+    const { limit, bytesMax = Infinity, selects, countsAll = selects === undefined } = query;
     // Read one record beyond the limit, to find out whether the range continues.
     const found = await readEntries(this.database, bounds, limit + 1, Math.min(bytesMax, READ_BYTES_MAX));
     const entries: Stored[] = [];
@@ -76,19 +79,19 @@ export class LevelRecords {
       const key = prefixed.slice(RECORD_PREFIX.length);
       const stored = { key, bytes, pointer: pointerIn(key, bytes), isSelected: selects?.(key) === true };
       entries.push(stored);
-      if (selects === undefined || stored.isSelected) counted += stored.pointer?.recordBytes ?? bytes.length;
+      if (countsAll || stored.isSelected) counted += stored.pointer?.recordBytes ?? bytes.length;
       toRead += pointerToFollow(stored)?.recordBytes ?? 0;
     }
     return { entries, through: found.isCut || entries.length < found.entries.length ? entries.at(-1)!.key : null };
   }
 
-  /** A header that was read by itself has the form of a damaged record, and must leave this class as a header. */
+  /** Returns undefined for a missing key, and for a pointer that need not be followed. */
   async #decode(found: readonly Stored[], decode: Decode): Promise<(ReplicaRecord | undefined)[]> {
     const followed = found.map(pointerToFollow);
     const entries = await this.values.read(followed);
     return found.map(({ key, bytes, pointer }, at) => {
       if (pointer === undefined) return bytes && decodeAt(key, bytes, decode);
-      return followed[at] === undefined ? headerIn(pointer) : recordAt(key, pointer, entries[at], decode);
+      return followed[at] && recordAt(key, pointer, entries[at], decode);
     });
   }
 }

@@ -11,7 +11,8 @@
 import { crc32 } from 'node:zlib';
 import { headerOf } from '../../core/register/damaged-record.js';
 import { readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
-import type { ReplicaRecord } from '../../core/register/register.js';
+import { HeaderState } from '../../core/register/header-state.js';
+import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
 import { checksumInRecord, recordCodec } from './record-codec.js';
 import { damagedRecord } from './store-failures.js';
 import { recordOfEntry, type EntryLocation } from './value-entry.js';
@@ -54,6 +55,14 @@ export function pointerIn(key: string, stored: Uint8Array | undefined): ValuePoi
 /** Returns the pointer's header as a damaged record. The pointer must have a header. */
 export function headerIn({ bytes }: ValuePointer): ReplicaRecord {
   return recordCodec.read(bytes, HEADER_AT, bytes.length, 'lent');
+}
+
+/** Returns what the pointer says about a record whose entry is not read. The pointer must have a header. */
+export function recordHeaderIn(pointer: ValuePointer): RecordHeader {
+  const { promised, accepted, state, maxOpTime } = headerIn(pointer);
+  // A newer header may be longer than the one in the entry.
+  const contentBytes = pointer.recordBytes - (hasNewerHeader(pointer) ? 0 : pointer.bytes.length - HEADER_AT);
+  return { promised, accepted, state: state && new HeaderState(state, contentBytes), maxOpTime };
 }
 
 /**

@@ -38,9 +38,10 @@ export interface ReplicaRecord {
 
 /** The part of a record that a store can read without the value. It does not tell whether the value is intact. */
 export interface RecordHeader extends Omit<ReplicaRecord, 'state'> {
+  /** `valueLength` is an upper bound, which may include the rest of the content. */
   readonly state: Pick<
     State,
-    'version' | 'hasValue' | 'hasPendingWrite' | 'expiresAt' | 'isExpired' | 'sweepAt' | 'opTimeMax'
+    'version' | 'hasValue' | 'hasPendingWrite' | 'expiresAt' | 'isExpired' | 'sweepAt' | 'opTimeMax' | 'valueLength'
   > | null;
 }
 

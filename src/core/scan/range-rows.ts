@@ -1,6 +1,6 @@
 /** The messages with which a coordinator reads a key range from a replica (docs/protocol.md rule 22). */
 import type { Ballot, Micros } from '../register/ballot.js';
-import type { ReplicaRecord } from '../register/register.js';
+import type { RecordHeader, ReplicaRecord } from '../register/register.js';
 import type { StateFields } from '../register/state.js';
 import { utf8Length } from '../limits.js';
 import type { KeyRange } from './key-range.js';
@@ -24,11 +24,11 @@ export interface RangeRow {
   readonly content: RowContent | null;
 }
 
-/** A row before expiry is judged: every row with a value is `live`, and has its content unless that is damaged. */
+/** A row before expiry is judged: every row with a value is `live`. Its content may be damaged or unread. */
 export interface StoredRow extends RangeRow {
   /** 0 if the row never expires. */
   readonly expiresAt: Micros;
-  /** The size of the key and the value. */
+  /** The size of the key and the value; an upper bound if the value was not read. */
   readonly bytes: number;
 }
 
@@ -82,13 +82,18 @@ export interface RangeReply {
   readonly created: CreatedBounds | null;
 }
 
-/** Returns undefined for a record that holds only a promise. */
-export function storedRowOf(key: string, { accepted, state }: ReplicaRecord): StoredRow | undefined {
+/** Returns undefined for a record that holds only a promise. The row has content only if `record` is given. */
+export function storedRowOf(
+  key: string,
+  { accepted, state }: RecordHeader,
+  record: ReplicaRecord | undefined,
+): StoredRow | undefined {
   if (state === null) return undefined;
   const bytes = utf8Length(key) + state.valueLength;
   if (state.hasPendingWrite) return { key, accepted, status: 'pending', content: null, expiresAt: 0, bytes };
   if (!state.hasValue) return { key, accepted, status: 'deleted', content: null, expiresAt: 0, bytes };
-  return { key, accepted, status: 'live', content: state.isDamaged ? null : state, expiresAt: state.expiresAt, bytes };
+  const content = record?.state?.isDamaged === false ? record.state : null;
+  return { key, accepted, status: 'live', content, expiresAt: state.expiresAt, bytes };
 }
 
 /** Returns an upper bound on the encoded size of the rows. */

@@ -5,7 +5,7 @@
 import { CoveredRanges } from '../../core/scan/covered-ranges.js';
 import { isInRange, narrowed, upTo, type KeyRange } from '../../core/scan/key-range.js';
 import { SortedKeys } from '../../core/scan/sorted-keys.js';
-import type { RangePage, StoreBatch, StoreChange } from '../../ports/store.js';
+import type { HeaderEntry, RangePage, StoreBatch, StoreChange } from '../../ports/store.js';
 
 /** Approximate memory per key or range bound, without its characters. */
 const KEY_BYTES = 40;
@@ -43,7 +43,7 @@ export class KeyOrderCache {
   }
 
   /** Call this before reading a range from the store. Pass the page, or undefined after an error, to the result. */
-  beginFill(range: KeyRange): (page: RangePage | undefined) => void {
+  beginFill(range: KeyRange): (page: RangePage<HeaderEntry> | undefined) => void {
     const fill: Fill = { range, changed: new Map() };
     this.#fills.add(fill);
     return (page) => {
@@ -67,9 +67,9 @@ export class KeyOrderCache {
     if (this.#covered.has(key)) this.#set(key, hasState);
   }
 
-  #remember({ range, changed }: Fill, { entries, through }: RangePage): void {
+  #remember({ range, changed }: Fill, { entries, through }: RangePage<HeaderEntry>): void {
     const read = through === null ? range : upTo(range, through);
-    for (const { key, record } of entries) if (record.state !== null && !changed.has(key)) this.#set(key, true);
+    for (const { key, header } of entries) if (header.state !== null && !changed.has(key)) this.#set(key, true);
     for (const [key, hasState] of changed) if (isInRange(key, read)) this.#set(key, hasState);
     const before = this.#covered.count;
     this.#covered.add(read);

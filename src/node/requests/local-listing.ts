@@ -10,7 +10,7 @@ import type { ListRequest, Reply } from '../../core/request.js';
 import type { Ring } from '../../core/ring.js';
 import type { AdminService } from '../../ports/admin.js';
 import type { Epochs } from '../../ports/peers.js';
-import type { Done, RangePage, Store } from '../../ports/store.js';
+import type { Done, HeaderEntry, RangePage, Store } from '../../ports/store.js';
 import type { Admission } from './load-shedding.js';
 import * as refusals from '../../core/refusals.js';
 import type { CoordinatorContext } from './coordinator-context.js';
@@ -50,7 +50,8 @@ export function listLocalKeys(
     admission.release(LISTED_BYTES_MAX, connection);
     done(error === null ? { kind: 'keys', ...page } : refusals.unreadable(error.message));
   };
-  store.range(range, Math.min(Math.max(1, request.limit), LIST_BATCH_MAX), (error, page) => {
+  const limit = Math.min(Math.max(1, request.limit), LIST_BATCH_MAX);
+  store.headers(range, { limit, selects: () => false, bytesMax: LISTED_BYTES_MAX }, (error, page) => {
     const ballot = { time: 1, node: self.node, incarnation: self.incarnation, sub: 0 };
     // A sole replica is a majority, so the SDK would trust any tombstone that it lists.
     const ballotOf = (key: string): Ballot | undefined => (ring.replicasOf(key).length > 1 ? ballot : undefined);
@@ -70,14 +71,14 @@ interface ExpiryListing {
 }
 
 /** Separates the keys that have a value from the deleted ones. */
-export function keyPageOf({ entries, through }: RangePage, expiry?: ExpiryListing): KeyPage {
+export function keyPageOf({ entries, through }: RangePage<HeaderEntry>, expiry?: ExpiryListing): KeyPage {
   const keys: string[] = [];
   const deleted: DeletedKey[] = [];
   let bytes = 0;
-  for (const [index, { key, record }] of entries.entries()) {
+  for (const [index, { key, header }] of entries.entries()) {
     if (bytes > LISTED_KEY_BYTES_MAX) return { keys, deleted, through: entries[index - 1]!.key };
     bytes += key.length;
-    const { accepted, state } = record;
+    const { accepted, state } = header;
     if (state === null) continue;
     const needsRead = expiry !== undefined && (state.hasPendingWrite || state.isExpired(expiry.now));
     const expiredAs = needsRead ? expiry.ballotOf(key) : undefined;

@@ -2,15 +2,19 @@
  * Reads a key range from this node's durable records, for a local or remote coordinator (docs/protocol.md rule 22a).
  */
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
+import { utf8Length } from '../../core/limits.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import { digestOf } from '../../core/scan/range-digest.js';
 import type { CreationCheck, RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
-import { NO_ROWS, type RowPage } from '../replica/range-loader.js';
+import { NO_ROWS, type RowPage, type ValueChoice } from '../replica/range-loader.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 export interface LocalRangeDeps {
   readonly context: CoordinatorContext;
 }
+
+const everyKey = (): boolean => true;
+const noKey = (): boolean => false;
 
 export function readLocalRange(
   { context }: LocalRangeDeps,
@@ -19,15 +23,16 @@ export function readLocalRange(
 ): void {
   const mark = { incarnation: context.self.incarnation, position: context.replica.created.durable };
   const { isChecked, created } = checkCreations(context, message.check);
+  const sends = valueChoiceOf(context, message);
   const answer = (error: Error | null, page: RowPage): void => {
     if (error !== null) return done(error);
-    const { rows, through } = rowsOf(context, page, message);
+    const { rows, through } = rowsOf(context, page, message, sends);
     const digest = message.digestOnly ? digestOf(rows) : null;
     done({ kind: 'rows', rows: digest === null ? rows : [], digest, through, mark, isChecked, created });
   };
   const range = publicRange(message.range);
   if (range === undefined) context.clock.defer(() => answer(null, NO_ROWS));
-  else context.replica.ranges.read(range, message.limit, message.valuesFrom.length > 0, answer);
+  else context.replica.ranges.read(range, message.limit, sends, answer);
 }
 
 function checkCreations(
@@ -38,28 +43,34 @@ function checkCreations(
   return { isChecked, created: isChecked ? replica.created.since(check.since.position, check) : null };
 }
 
-/** Marks expired rows, drops the values that this node does not send, and ends the page at the size limit. */
-function rowsOf(
-  { self, ring, links }: CoordinatorContext,
-  page: RowPage,
-  { valuesFrom, digestOnly }: RangeMessage,
-): Pick<RangeReply, 'rows' | 'through'> {
-  const now = links.now();
-  const ahead = valuesFrom.slice(0, Math.max(0, valuesFrom.indexOf(self.node)));
-  const sendsValues = valuesFrom.includes(self.node);
-  const sends = (key: string): boolean => {
+function valueChoiceOf({ self, ring }: CoordinatorContext, { valuesFrom, digestOnly }: RangeMessage): ValueChoice {
+  if (valuesFrom.length === 0) return undefined;
+  if (digestOnly || !valuesFrom.includes(self.node)) return noKey;
+  const ahead = valuesFrom.slice(0, valuesFrom.indexOf(self.node));
+  if (ahead.length === 0) return everyKey;
+  return (key) => {
     const replicas = ring.replicasOf(key);
     return replicas.includes(self.node) && !ahead.some((node) => replicas.includes(node));
   };
+}
+
+/** Marks expired rows, drops the values that this node does not send, and ends the page at the size limit. */
+function rowsOf(
+  { links }: CoordinatorContext,
+  page: RowPage,
+  { digestOnly }: RangeMessage,
+  sends: ValueChoice,
+): Pick<RangeReply, 'rows' | 'through'> {
+  const now = links.now();
   const rows: RangeRow[] = [];
   let bytes = 0;
   for (const row of page.rows) {
     const { key, accepted, status, expiresAt } = row;
     if (bytes > LISTED_BYTES_MAX) return { rows, through: rows.at(-1)!.key };
-    // Count every value, sent or not, so that replicas with the same records end their pages at the same key.
-    bytes += row.bytes;
+    // A scan of values counts them all, sent or not, so that the replicas end their pages at about the same key.
+    bytes += sends === undefined ? utf8Length(key) : row.bytes;
     if (expiresAt > 0 && expiresAt <= now) rows.push({ key, accepted, status: 'expired', content: null });
-    else if (digestOnly || (sendsValues && (ahead.length === 0 || sends(key)))) rows.push(row);
+    else if (digestOnly || row.content === null || sends?.(key) === true) rows.push(row);
     else rows.push({ key, accepted, status, content: null });
   }
   return { rows, through: page.through };

@@ -1,9 +1,9 @@
 /** Reads one key range from several replicas in parallel, and collects their listings (docs/protocol.md rule 22). */
 import { READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import type { DeletedSpan } from '../../core/scan/deleted-spans.js';
-import type { KeyRange } from '../../core/scan/key-range.js';
+import { compareIn, type KeyRange } from '../../core/scan/key-range.js';
 import { digestOf, sameDigest } from '../../core/scan/range-digest.js';
-import type { RangeMessage, RangeReply } from '../../core/scan/range-rows.js';
+import type { RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { Ticking } from '../requests/coordinator-context.js';
 import { readLocalRange, type LocalRangeDeps } from './local-range.js';
@@ -107,9 +107,9 @@ export class RangeRound implements ReplySink, Ticking {
     if (reply.digest !== null) {
       const local = this.#replies.get(this.deps.context.self.node);
       if (local === undefined) return void this.#early.set(peer, reply);
-      this.#localDigest ??= digestOf(local.rows);
-      if (!sameDigest(reply.digest, this.#localDigest)) return this.#ask(peer, false);
-      ({ rows } = local);
+      rows = rowsThrough(local.rows, reply.through, this.plan.range);
+      const digest = rows === local.rows ? (this.#localDigest ??= digestOf(rows)) : digestOf(rows);
+      if (!sameDigest(reply.digest, digest)) return this.#ask(peer, false);
     }
     this.#waitingFor.delete(peer);
     this.#replies.set(peer, { ...reply, rows });
@@ -130,4 +130,11 @@ export class RangeRound implements ReplySink, Ticking {
     this.deps.context.calls.ends(this);
     this.done(error ?? { replies: new Map(this.#replies), wasDeclined: this.#wasDeclined });
   }
+}
+
+/** Returns the rows that a peer's page covers. A peer that only estimates the size of values may end its page earlier. */
+function rowsThrough(rows: readonly RangeRow[], through: string | null, range: KeyRange): readonly RangeRow[] {
+  if (through === null) return rows;
+  const count = rows.findLastIndex(({ key }) => compareIn(range, key, through) <= 0) + 1;
+  return count === rows.length ? rows : rows.slice(0, count);
 }

@@ -36,7 +36,9 @@ test('cached keys always equal the keys that have a state, despite writes during
         else records.set(key, record);
         cache.committed({ records: [{ key, record, overwrites }], metadata: [] });
       } else if (step.kind === 'begin') {
-        const [filled, page] = [cache.beginFill(step.range), listRecords(records, step.range, step.limit)];
+        const filled = cache.beginFill(step.range);
+        const { entries, through } = listRecords(records, step.range, step.limit);
+        const page = { entries: entries.map((entry) => ({ ...entry, header: entry.record })), through };
         fills.push(() => filled(page));
       } else if (step.kind === 'end') fills.shift()?.();
       else {

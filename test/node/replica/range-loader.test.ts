@@ -21,11 +21,11 @@ async function loaded(cacheBytesMax: number) {
   const records = KEYS.map((key) => ({ key, record: holding(1) }));
   await new Promise((resolve) => real.write({ records, metadata: [] }, resolve));
   const counts = { ranges: 0 };
-  const range: Store['range'] = (...asked) => {
+  const headers: Store['headers'] = (...asked) => {
     counts.ranges += 1;
-    real.range(...asked);
+    real.headers(...asked);
   };
-  const store = { range, read: real.read.bind(real) } as Store;
+  const store = { headers, read: real.read.bind(real) } as Store;
   const [clock, cache] = [systemClock, new RecordTable(2 ** 24, recordCodec, 1)];
   const loader = new RecordLoader({ store, clock, cache, onFatal: () => undefined }, () => promiseOnly);
   const rows = new RowCache(2 ** 20);
@@ -39,7 +39,9 @@ async function loaded(cacheBytesMax: number) {
     loader,
   });
   const read = (withValues = true) =>
-    new Promise<RowPage>((resolve) => ranges.read(EVERYTHING, 30, withValues, (_, page) => resolve(page)));
+    new Promise<RowPage>((resolve) =>
+      ranges.read(EVERYTHING, 30, withValues ? () => true : undefined, (_, page) => resolve(page)),
+    );
   const whenCached = () => new Promise((resolve) => loader.load(KEYS[30]!, resolve));
   return { read, whenCached, cache, counts };
 }

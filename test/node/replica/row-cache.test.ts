@@ -4,7 +4,10 @@ import { RowCache } from '../../../src/node/replica/row-cache.js';
 import { recordOf } from '../../conformance/records.js';
 
 const KEYS = ['a', 'b', 'c'];
-const rowOf = (key: string, byte = 1) => storedRowOf(key, recordOf({ value: Uint8Array.of(byte) }))!;
+const rowOf = (key: string, byte = 1) => {
+  const record = recordOf({ value: Uint8Array.of(byte) });
+  return storedRowOf(key, record, record)!;
+};
 
 test('a durable change evicts the cached row, even if a scan reads the same keys in the same order', (t) => {
   const cache = new RowCache(2 ** 20);

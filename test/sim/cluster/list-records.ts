@@ -1,5 +1,5 @@
-import { headerOf } from '../../../src/core/register/damaged-record.js';
-import type { ReplicaRecord } from '../../../src/core/register/register.js';
+import { HeaderState } from '../../../src/core/register/header-state.js';
+import type { RecordHeader, ReplicaRecord } from '../../../src/core/register/register.js';
 import { compareIn, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { RangePage, Store } from '../../../src/ports/store.js';
 
@@ -10,7 +10,12 @@ export function listRecords(records: ReadonlyMap<string, ReplicaRecord>, range: 
   return { entries, through: inOrder.length > limit ? entries.at(-1)!.key : null };
 }
 
-/** Implements `Store.readHeaders` with `read`. As on disk, the headers have no content. */
+/** As on disk, the header has no content, and overstates the length of the value. */
+function headerOf({ promised, accepted, state, maxOpTime }: ReplicaRecord): RecordHeader {
+  return { promised, accepted, state: state && new HeaderState(state, state.size), maxOpTime };
+}
+
+/** Implements `Store.readHeaders` with `read`. */
 export function headerReadsOf(store: Pick<Store, 'read'>): Store['readHeaders'] {
   return (keys, done) =>
     store.read(keys, (error, records) =>

@@ -220,8 +220,8 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     name: 'a key list that ignores the intent',
     scenario: 'S8',
     file: 'node/requests/local-listing',
-    find: '{ accepted, state } = record',
-    by: '{ accepted } = record, state = record.state && record.state.with({ intent: null })',
+    find: '{ accepted, state } = header',
+    by: '{ accepted } = header, state = header.state && { hasValue: header.state.hasValue, isExpired: (now) => header.state.isExpired(now) }',
   },
   {
     name: 'a tombstone collected with its intent',
