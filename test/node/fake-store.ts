@@ -18,7 +18,7 @@ import type { Timeline } from './timeline.js';
 /** An in-memory store. Reads and writes complete in the next event loop iteration, unless the test holds them. */
 export class FakeStore implements LoggedStore {
   readonly records = new Map<string, ReplicaRecord>();
-  /** The batches that were written and read, in order. */
+  /** The batches that were written and read, in order. Reads of headers do not count. */
   readonly writes: StoreBatch[] = [];
   readonly storedMetadata = new InMemoryMetadata();
   readonly reads: (readonly string[])[] = [];
@@ -35,15 +35,19 @@ export class FakeStore implements LoggedStore {
   expiryFailure: Error | null = null;
   /** If set, reading metadata entries fails. */
   metadataFailure: Error | null = null;
-  #held: (() => void)[] = [];
+  readonly #held: (() => void)[] = [];
 
   constructor(private readonly timeline: Timeline) {}
 
-  readonly readHeaders = headerReadsOf(this);
+  readonly readHeaders = headerReadsOf({ read: (keys, done) => this.#lookUp(keys, done) });
   readonly headers = headerRangesOf(this);
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
     this.reads.push(keys);
+    this.#lookUp(keys, done);
+  }
+
+  #lookUp(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
     this.#later(this.holdReads, () => {
       done(
         this.failure,
@@ -110,10 +114,8 @@ export class FakeStore implements LoggedStore {
   }
 
   /** Lets the reads and writes that the test has paused complete in the next event loop iteration. */
-  release(): void {
-    const held = this.#held;
-    this.#held = [];
-    for (const run of held) this.timeline.defer(run);
+  release(count = Infinity): void {
+    for (const run of this.#held.splice(0, count)) this.timeline.defer(run);
   }
 
   #counted<T>(page: readonly T[]): readonly T[] {

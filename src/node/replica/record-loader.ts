@@ -17,6 +17,9 @@ interface RecordLoaderOptions {
   readonly onFatal: (error: Error) => void;
 }
 
+/** `commit` makes the ballot durable, and is 0 if it already is. */
+export type UseBallot = (accepted: Ballot, commit: number) => void;
+
 export class RecordLoader {
   readonly #options: RecordLoaderOptions;
   readonly #empty: () => ReplicaRecord;
@@ -53,12 +56,19 @@ export class RecordLoader {
     return entry;
   }
 
-  /** Like {@link load}, but passes only the accepted ballot, which avoids decoding the record. */
-  loadAccepted(key: string, use: (accepted: Ballot, commit: number) => void): void {
+  /** Passes on the accepted ballot of a record that is cached or being loaded. Returns false for any other key. */
+  acceptedIfLoaded(key: string, use: UseBallot): boolean {
     const accepted = this.#cache.durablyAccepted(key);
-    if (accepted === undefined) return this.load(key, ({ record, commit }) => use(record.accepted, commit));
-    this.hits += 1;
-    use(accepted, 0);
+    if (accepted !== undefined) {
+      this.hits += 1;
+      use(accepted, 0);
+      return true;
+    }
+    const entry = this.cached(key, 'lent');
+    if (entry !== undefined) use(entry.record.accepted, entry.commit);
+    else if (this.#loading.has(key)) this.fetch(key, ({ record, commit }) => use(record.accepted, commit));
+    else return false;
+    return true;
   }
 
   /** Loads a key into the cache in the background, unless a full batch of reads is already waiting. */

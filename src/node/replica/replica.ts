@@ -10,7 +10,6 @@ import {
   sameBallot,
   type Ballot,
   type Micros,
-  type ProcessId,
 } from '../../core/register/ballot.js';
 import { violated } from '../../core/invariants.js';
 import { DAMAGED, isDamaged } from '../../core/register/damaged-record.js';
@@ -38,50 +37,26 @@ import {
 } from '../../core/register/register.js';
 import { factsOf, floorViolation, recordViolation, type ChangeCause } from '../../core/register/record-invariants.js';
 import type { GetRequest } from '../../core/request.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { OwnerWriteCodec, RecordCodec } from '../../ports/codecs.js';
-import type { Random } from '../../ports/random.js';
-import type { LoggedStore, MetadataChange, StoreBatch } from '../../ports/store.js';
+import type { MetadataChange, StoreBatch } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
 import { CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
 import { AcceptorContext } from './acceptor-context.js';
+import { BallotLoader } from './ballot-loader.js';
 import { RangeLoader } from './range-loader.js';
 import { scanCaches } from './scan-caches.js';
 import { OwnerPath } from './owner-path.js';
 import { RecordTable, type CachedRecord } from '../records/record-table.js';
 import type { RecordStep, RecordWatcher } from './record-watcher.js';
 import { RecordLoader } from './record-loader.js';
-import { NO_SPACE, type SpacePolicy } from './space-policy.js';
+import type { ReplicaOptions } from './replica-options.js';
+import { NO_SPACE } from './space-policy.js';
 import type { ReplySink } from '../peers/pending-replies.js';
-
-interface ReplicaOptions {
-  readonly self: ProcessId;
-  readonly clock: Clock;
-  readonly store: LoggedStore;
-  readonly log: Log;
-  readonly random: Random;
-  readonly cacheBytesMax: number;
-  /** How many created keys the replica remembers for scans. Only tests set it. */
-  readonly createdKeysMax?: number | undefined;
-  readonly ownerWriteCodec: OwnerWriteCodec;
-  readonly recordCodec: RecordCodec;
-  /**
-   * The highest ballot of any purged tombstone. Keys without a record reject older ballots, so a delayed write cannot
-   * resurrect a deleted key.
-   */
-  readonly floor: Ballot;
-  /** Returns a metadata entry to piggyback on the next commit. */
-  readonly piggyback: () => MetadataChange | undefined;
-  /** Without it, the disk is never full. */
-  readonly space?: Pick<SpacePolicy, 'mayAccept' | 'mayPromise'> | undefined;
-  readonly onFatal: (error: Error) => void;
-}
 
 export class Replica {
   readonly #options: ReplicaOptions;
   readonly #registers: RecordLoader;
+  readonly #ballots: BallotLoader;
   readonly #commit: GroupCommit;
   /** Never decreases (`floor-never-decreases`), and is at least every purged record (`floor-covers-purged-record`). */
   #floor: Ballot;
@@ -103,6 +78,7 @@ export class Replica {
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
     const onDamaged = (key: string): void => this.#watcher.damaged?.(key);
     this.#registers = new RecordLoader({ ...options, cache, onDamaged }, () => emptyRecord(this.#floor));
+    this.#ballots = new BallotLoader({ ...options, records: this.#registers });
     const { order, rows } = scanCaches(options.cacheBytesMax);
     this.ranges = new RangeLoader({ ...options, cache, order, rows, loader: this.#registers });
     const onDurable = (batch: StoreBatch): void => {
@@ -157,6 +133,11 @@ export class Replica {
   handle(message: PeerMessage, sink: ReplySink, token: number, from = this.#options.self.node): void {
     const entry = this.#registers.cached(message.key);
     if (entry !== undefined) this.#handle(entry, message, sink, token, from);
+    else if (message.kind === 'read' && !isNone(message.known))
+      this.compare(message, (same, isDurable) => {
+        if (same && isDurable) sink.onReply(token, this.#options.self.node, SAME);
+        else this.#registers.load(message.key, (loaded) => this.#handle(loaded, message, sink, token, from));
+      });
     else this.#registers.fetch(message.key, (fetched) => this.#handle(fetched, message, sink, token, from));
   }
 
@@ -266,13 +247,13 @@ export class Replica {
   }
 
   /** Reports whether `known` is the locally accepted ballot, and whether the local record is durable. */
-  compare({ key, known }: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void {
-    this.#registers.loadAccepted(key, (accepted, commit) => done(sameBallot(accepted, known), commit === 0));
+  compare(message: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void {
+    this.#ballots.loadForRead(message, (accepted, commit) => done(sameBallot(accepted, message.known), commit === 0));
   }
 
   /** Passes the current accepted ballot to `use` once it is durable. */
   accepted(key: string, use: (accepted: Ballot) => void): void {
-    this.#registers.loadAccepted(key, (accepted, commit) => this.#commit.whenDurable(commit, () => use(accepted)));
+    this.#ballots.load(key, (accepted, commit) => this.#commit.whenDurable(commit, () => use(accepted)));
   }
 
   /**

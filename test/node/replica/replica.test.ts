@@ -143,7 +143,7 @@ test('a read omits the value if the coordinator already has that ballot', (t) =>
 
 test('cache misses from one event loop iteration are loaded in one batch, without duplicates', (t) => {
   const bench = new Bench();
-  bench.after(read('a', ballotAt(1)), read('b', ballotAt(1)), read('a', ballotAt(1)), prepare('c', ballotAt(1)));
+  bench.after(read('a'), read('b'), read('a'), prepare('c', ballotAt(1)));
   t.deepEqual(bench.store.reads, [['a', 'b', 'c']]);
   t.is(bench.sink.heard.length, 4);
 });
@@ -163,7 +163,8 @@ test('a restarted replica finds its records on disk', (t) => {
   bench.after(accept('k', ballotAt(10)));
   const restarted = new Bench();
   restarted.store.records.set('k', bench.store.records.get('k')!);
-  t.deepEqual(restarted.after(read('k', ballotAt(10)), accept('k', ballotAt(9))), ['same', 'nack']);
+  restarted.after(read('k', ballotAt(10)));
+  t.deepEqual(restarted.after(accept('k', ballotAt(9))), ['same', 'nack']);
 });
 
 test('an unsynced record is never evicted, however small the cache', (t) => {
@@ -284,4 +285,49 @@ test('a cached read is unaffected by later writes and decodes recent operation I
       ['old', 1],
     ],
   );
+});
+
+/** Returns a replica that has the key `k` on disk but not in its cache. */
+function uncached(): Bench {
+  const bench = new Bench();
+  bench.store.records.set('k', { promised: ballotAt(10), accepted: ballotAt(10), state: stateOf('v'), maxOpTime: 0 });
+  return bench;
+}
+
+test('a replica confirms a ballot from the header, and caches the record once the key is read again', (t) => {
+  const bench = uncached();
+  t.deepEqual([bench.after(read('k', ballotAt(10))), bench.store.reads], [['same'], []]);
+  bench.after(read('k', ballotAt(10)));
+  bench.store.holdReads = true;
+  t.deepEqual(bench.after(read('k', ballotAt(10))), ['same', 'same', 'same']);
+});
+
+test('a read of an uncached key with another ballot returns the value', (t) => {
+  const bench = uncached();
+  bench.after(read('k', ballotAt(5)));
+  t.like(bench.sink.heard[0]!.reply, { kind: 'found', state: { value: bytes('v') } });
+});
+
+test('listing the ballot of a key never loads its record', (t) => {
+  const bench = uncached();
+  const times: number[] = [];
+  for (let i = 0; i < 3; i += 1) {
+    bench.replica.accepted('k', ({ time }) => times.push(time));
+    bench.after();
+  }
+  t.deepEqual([times, bench.store.reads], [[10, 10, 10], []]);
+});
+
+test('a header that shows a concurrent write is confirmed only once the write is on disk', (t) => {
+  const bench = uncached();
+  const { store } = bench;
+  store.holdReads = store.holdWrites = true;
+  const held = bench.after(read('k', ballotAt(20)));
+  store.holdReads = false;
+  bench.after(accept('k', ballotAt(20)));
+  store.records.set('k', store.writes[0]!.records[0]!.record!);
+  store.release(1);
+  t.deepEqual([held, bench.after()], [[], []]);
+  store.release();
+  t.deepEqual(bench.after(), ['accepted', 'same']);
 });
