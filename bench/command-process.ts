@@ -2,6 +2,7 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import type { Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { OrphanCleanup } from '../cluster/processes/orphan-cleanup.js';
@@ -13,12 +14,18 @@ export function runCommand(...args: readonly string[]): Promise<unknown> {
   return startCommand(...args).ended;
 }
 
+interface StartedCommand {
+  readonly pid: number;
+  readonly input: Writable;
+  readonly ended: Promise<unknown>;
+}
+
 /** Like {@link runCommand}, for a caller that observes the process. */
-export function startCommand(...args: readonly string[]): { readonly pid: number; readonly ended: Promise<unknown> } {
+export function startCommand(...args: readonly string[]): StartedCommand {
   const running = promisify(execFile)(process.execPath, [CLI, ...args]);
   const [cleanup, pid] = [new OrphanCleanup(undefined), running.child.pid!];
   cleanup.watch({ pid, onExit: (run) => running.child.once('exit', run) });
-  return { pid, ended: running.finally(() => cleanup.finish()) };
+  return { pid, input: running.child.stdin!, ended: running.finally(() => cleanup.finish()) };
 }
 
 /** A long-lived server command. */

@@ -1,5 +1,6 @@
 /** The capacity steps that measure storage: inserts, uncached gets, a plain copy, counting and idle CPU. */
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -15,6 +16,7 @@ import { thousands } from '../text/number-format.js';
 import { copyCluster, readFill, writeFill } from './data-folder.js';
 import { awaitTrees, BULK, checkedGet, forEachIndex } from './load.js';
 import { procFields, withPeakMemory } from './node-usage.js';
+import { keysToPreload, preload } from './preload.js';
 import { INSERT_RATE, secondsOf, type Figure, type StepContext } from '../load/capacity-step.js';
 
 const PUT_ATTEMPTS = 5;
@@ -33,6 +35,7 @@ function timedInserts(keys: number): number {
 /** Grows the data folder to `keys` keys. If time runs out, the folder stays usable with fewer keys. */
 export async function insert(context: StepContext): Promise<void> {
   const { data, keys, valueBytes, seed, timeoutMs } = context;
+  if (!existsSync(join(data, 'cluster.json'))) await preloadMost(context);
   const first = readFill(data).keys;
   const figures: Figure[] = [];
   const report = (figure: Figure): void => {
@@ -40,6 +43,7 @@ export async function insert(context: StepContext): Promise<void> {
     context.report(figure);
   };
   await using cluster = await startCluster({ nodes: 3, folder: data });
+  await awaitTrees(cluster);
   const [client, values] = [await cluster.connect(), new IncompressibleValues(valueBytes, seed)];
   let failed = 0;
   const timesMs = [performance.now()];
@@ -67,6 +71,14 @@ export async function insert(context: StepContext): Promise<void> {
   });
   writeFill(data, { keys: first + stored, figures });
   if (first + stored < keys) throw new Error(`Only ${thousands(first + stored)} keys were inserted within --timeout.`);
+}
+
+async function preloadMost(context: StepContext): Promise<void> {
+  const keys = keysToPreload(context);
+  if (keys === 0) return;
+  const value = await secondsOf(() => preload({ ...context, keys }));
+  writeFill(context.data, { keys, figures: [] });
+  context.report({ name: `seconds to preload ${thousands(keys)} keys`, value });
 }
 
 /** Loads etcd with transactions, which is faster, and then times single inserts. */
