@@ -71,7 +71,8 @@ export class HeaderConversion {
   /** Raises the format. Writes that are queued after this call store headers. */
   async enable(): Promise<void> {
     const { values, write } = this.deps;
-    await write(() => (values.hasHeaders ? [] : [formatEntry('headers'), MARKER]));
+    // A store without value files has no pointers to convert.
+    await write(() => (values.hasHeaders ? [] : [formatEntry('headers'), ...(values.files.size > 0 ? [MARKER] : [])]));
     values.hasHeaders = true;
   }
 
@@ -157,6 +158,7 @@ export class HeaderConversion {
 
   /** Returns a key that keeps its old pointer because its entry is damaged, if there is one. */
   async #addHeaders(): Promise<string | undefined> {
+    if (!this.mayHaveOldPointers) return undefined;
     let damaged: string | undefined;
     let startedMs = performance.now();
     const replace = (found: PointedEntry): Uint8Array | undefined => {

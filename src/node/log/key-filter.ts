@@ -29,6 +29,10 @@ interface KeyFilterDeps {
   readonly journal: Journal;
 }
 
+export function addToFilter(filter: BloomFilter, key: string): void {
+  filter.add(hashText(key, FIRST_SEED), hashText(key, SECOND_SEED));
+}
+
 export class KeyFilter {
   readonly #deps: KeyFilterDeps;
   /** Undefined until the filter has been loaded or built. */
@@ -123,7 +127,7 @@ export class KeyFilter {
         this.#removed = 0;
         return this.stop();
       }
-      for (const { key } of entries) filter.add(hashText(key, FIRST_SEED), hashText(key, SECOND_SEED));
+      for (const { key } of entries) addToFilter(filter, key);
       if (through !== null) {
         const pauseMs = Math.min(SCAN_PAUSE_FACTOR * (clock.monotonicMs() - beganMs), SCAN_PAUSE_MS_MAX);
         this.#timer = clock.setTimer(pauseMs, () => this.#scan(filter, `${through}\0`, removedBefore));

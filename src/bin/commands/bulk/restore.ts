@@ -8,15 +8,12 @@ import { sha256, type BackupEntry } from '../../../adapters/backup/part-files.js
 import { RateLimit } from '../../../adapters/backup/rate-limit.js';
 import { fromTar } from '../../../adapters/backup/tar.js';
 import { readClusterFile, writeClusterFile, type ClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
-import { decodeRecord } from '../../../adapters/disk/record-codec.js';
 import { nodeNamed, type NodeTopology } from '../../../core/cluster-file/topology.js';
 import { CLOCK_BOUND_MS, NODES_MAX, REPLICAS_MAX } from '../../../core/defaults.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { INITIAL_MEMBERSHIP_CONFIG } from '../../../core/members/membership-config.js';
 import type { Policy } from '../../../core/policy.js';
 import type { Ballot } from '../../../core/register/ballot.js';
-import { leafIndexName } from '../../../core/repair/merkle-tree.js';
-import { USERS_KEY } from '../../../core/permissions.js';
 import { Ring } from '../../../core/ring.js';
 import {
   floorEntry,
@@ -30,7 +27,7 @@ import { addCluster, parseBytes, parsePolicy, wholeNumber, type ClusterOptions }
 import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
 import { FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
 import { planCluster } from '../../cluster/plan-cluster.js';
-import { RestoredNode } from '../../node-process/restored-node.js';
+import { RestoredCluster } from '../../restoring/restored-cluster.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
@@ -153,52 +150,28 @@ async function fill(
   const ring = new Ring(
     configOfFile(topology).layout ?? { nodes: topology.nodes.map(({ id }) => id), replicas: topology.replicas },
   );
-  const nodes: RestoredNode[] = [];
+  const restored = new RestoredCluster(cluster, ring);
   try {
     // Make LevelDB's files readable by their owner only.
     process.umask(0o077);
-    for (const node of wanted) nodes.push(await RestoredNode.begin(cluster, node));
+    for (const node of wanted) await restored.addNode(node);
     if (from !== '-') refuseSameName(await requireManifest(from), cluster);
     const files = from === '-' ? fromTar(process.stdin) : filesIn(from);
     const { manifest, problems } = await readBackup(files, async (entries) => {
-      await write(entries, nodes, ring);
+      await restored.write(entries);
       await onWritten(entries);
     });
     refuseSameName(manifest, cluster);
     if (problems.length > 0)
       throw new Error(`The backup is damaged or incomplete, and nothing was restored: ${problems.join('; ')}`);
-    const metadata = initialMetadata(manifest, cluster, ring);
-    for (const node of nodes) {
-      await node.write({ records: [], metadata: metadata(node.id) });
-      await node.close();
-    }
+    await restored.finish(initialMetadata(manifest, cluster, ring));
     if (isNew) await writeClusterFile(cluster.file, cluster.topology);
-    for (const node of nodes) await node.commit();
+    await restored.commit();
     return manifest;
   } catch (error) {
-    for (const node of nodes) await node.discard();
+    await restored.discard();
     throw error;
   }
-}
-
-/** Writes or deletes each record on its replicas in the new cluster, together with the key's Merkle tree index entry. */
-async function write(entries: readonly BackupEntry[], nodes: readonly RestoredNode[], ring: Ring): Promise<void> {
-  const records = entries.map(({ key, record }) => ({
-    key,
-    record: record.length === 0 ? null : decodeRecord(record),
-  }));
-  const users = records.find(({ key }) => key === USERS_KEY)?.record?.state?.value;
-  const written = nodes.map(async (node) => {
-    if (users) await node.saveUsers(new TextDecoder().decode(users));
-    const own = records.filter(({ key }) => ring.replicasOf(key).includes(node.id));
-    const metadata = own.map(({ key, record }): MetadataChange => ({
-      space: 'place',
-      name: leafIndexName(key),
-      bytes: record && new Uint8Array(0),
-    }));
-    if (own.length > 0) await node.write({ records: own, metadata });
-  });
-  await Promise.all(written);
 }
 
 /**

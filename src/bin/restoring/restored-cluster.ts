@@ -1,0 +1,69 @@
+/** Distributes a backup's records to the data folders of a new cluster. */
+import type { BackupEntry } from '../../adapters/backup/part-files.js';
+import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { decodeRecord } from '../../adapters/disk/record-codec.js';
+import type { NodeTopology } from '../../core/cluster-file/topology.js';
+import { USERS_KEY } from '../../core/permissions.js';
+import type { Ring } from '../../core/ring.js';
+import type { MetadataChange } from '../../ports/store.js';
+import { RestoredNode } from './restored-node.js';
+import { StoreBuilder } from './store-builder.js';
+
+/** Nodes that replicate the same keys. The store is built for the first one, and copied to the others. */
+interface Group {
+  readonly builder: StoreBuilder;
+  readonly first: RestoredNode;
+  readonly others: RestoredNode[];
+}
+
+export class RestoredCluster {
+  readonly #nodes: RestoredNode[] = [];
+  readonly #groups = new Map<string, Group>();
+
+  constructor(
+    private readonly cluster: ClusterFile,
+    private readonly ring: Ring,
+  ) {}
+
+  /** Throws INVALID_ARGUMENT if the node already has data. */
+  async addNode(topology: NodeTopology): Promise<void> {
+    const node = await RestoredNode.begin(this.cluster, topology);
+    this.#nodes.push(node);
+    const share = this.ring.signature(({ replicas }) => String(replicas.includes(node.id)));
+    const group = this.#groups.get(share);
+    if (group !== undefined) group.others.push(node);
+    else this.#groups.set(share, { builder: await StoreBuilder.open(node.storeFolder), first: node, others: [] });
+  }
+
+  /** Writes or deletes each record on its replicas. */
+  async write(entries: readonly BackupEntry[]): Promise<void> {
+    const records = entries.map(({ key, record }) => ({
+      key,
+      record: record.length === 0 ? null : decodeRecord(record),
+      replicas: this.ring.replicasOf(key),
+    }));
+    const users = records.find(({ key }) => key === USERS_KEY)?.record?.state?.value;
+    if (users) for (const node of this.#nodes) await node.saveUsers(new TextDecoder().decode(users));
+    for (const { builder, first } of this.#groups.values())
+      await builder.add(records.filter(({ replicas }) => replicas.includes(first.id)));
+  }
+
+  /** Completes the temporary folders. */
+  async finish(metadataOf: (id: string) => readonly MetadataChange[]): Promise<void> {
+    for (const { builder, first, others } of this.#groups.values()) {
+      await builder.finish();
+      for (const node of others) await builder.copyTo(node.storeFolder);
+      const filter = builder.filter.encode();
+      for (const node of [first, ...others]) await node.finish(filter, metadataOf(node.id));
+    }
+  }
+
+  async commit(): Promise<void> {
+    for (const node of this.#nodes) await node.commit();
+  }
+
+  async discard(): Promise<void> {
+    for (const { builder } of this.#groups.values()) await builder.close();
+    for (const node of this.#nodes) await node.discard();
+  }
+}
