@@ -45,6 +45,8 @@ const FEATURE_VERSIONS = {
   validation: 13,
   /** Nodes store record headers beside their pointers. A store that has them needs a conversion before a rollback. */
   recordHeaders: 13,
+  /** A node lists keys with their ballots for a backup. */
+  ballotLists: 13,
   /** A heartbeat says whether its sender is stopping or full, and the reply says how the responder sees the sender. */
   heartbeatFlags: 13,
   /** A state can retain the outcomes of writes with an idempotency key. */

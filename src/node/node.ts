@@ -291,6 +291,9 @@ export class Node implements Kv, NodeClock, RequestOwner {
     listLocalConflicts(this.#admission, (...page) => this.#background.conflicts(...page), ...args);
   }
 
+  /** Lists keys and their ballots for a backup. */
+  readonly ballots: AdminService['ballots'] = (...args) => this.#scans.ballots(...args);
+
   /** Reads full records for a backup. This node must be a replica of the keys. */
   readonly records: AdminService['records'] = (...args) =>
     readBackupRecords({ execute: this.#executeInternal, ring: this.#ring, scans: this.#scans }, ...args);

@@ -24,10 +24,12 @@ export interface AdminService {
   changePolicy(policy: Policy, report: (step: PolicyStep) => void): void;
   /** Lists the conflict ledger entries after the cursor `after`. Pass '' for the first page. */
   conflicts(after: string, limit: number, done: ConflictsDone): void;
+  /** Lists a page of the cluster's keys for a backup, starting at `from`. */
+  ballots(from: string, done: (page: BallotPage | Error) => void): void;
   /**
    * Reads full records for a backup, for as many of `keys` as fit in one message. This node must be a replica of each.
    */
-  records(keys: readonly string[], done: RecordsDone): void;
+  records(request: RecordsRequest, done: RecordsDone): void;
   /** Changes a backup's marks on transaction slots. */
   marks(request: MarkRequest, done: (report: MarkReport | Error) => void): void;
   /** Reads this node's copy of a key without contacting or repairing any replica. */
@@ -69,8 +71,10 @@ export interface AdminCalls {
   changePolicy(policy: Policy, timeoutMs: number, onStep?: (step: PolicyStep) => void): Promise<PolicyStep>;
   /** Lists the conflict ledger entries after the cursor `after`. Pass '' for the first page. */
   conflicts(after: string, limit: number, timeoutMs: number): Promise<ConflictPage>;
+  /** Lists a page of the cluster's keys for a backup, starting at `from`. */
+  ballots(from: string, timeoutMs: number): Promise<BallotPage>;
   /** Reads full records for as many of `keys` as fit in one message. The node must be a replica of each. */
-  records(keys: readonly string[], timeoutMs: number): Promise<RecordReport>;
+  records(request: RecordsRequest, timeoutMs: number): Promise<RecordReport>;
   /** Changes a backup's marks on transaction slots. */
   marks(request: MarkRequest, timeoutMs: number): Promise<MarkReport>;
   /** Resolves with the final step. The timeout restarts with each step, and does not stop the scrub. */
@@ -81,6 +85,23 @@ export interface AdminCalls {
   /** Resolves with the new token after `add` or `rotate`, and otherwise with ''. */
   changeUser(change: UserChange, timeoutMs: number): Promise<string>;
   close(): void;
+}
+
+export interface RecordsRequest {
+  readonly keys: readonly string[];
+  /** For each key, the ballot that all its replicas held, or '' if they did not agree. Empty if none were compared. */
+  readonly ballots: readonly string[];
+}
+
+/** How long a backup waits for a slow node to list its keys. That node may hold the only copy of a write at ONE. */
+export const BALLOTS_GRACE_MS = 5_000;
+
+/** The keys that may have a value, in key order. */
+export interface BallotPage extends RecordsRequest {
+  /** The last key examined; '' on the last page. */
+  readonly through: string;
+  /** The nodes that did not list their keys. */
+  readonly missing: readonly string[];
 }
 
 export interface RecordReport {

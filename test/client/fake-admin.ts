@@ -79,6 +79,10 @@ class FakeNode implements AdminCalls {
     return this.#unlessDown({ isEnabled: false, results: [] });
   }
 
+  ballots(): ReturnType<AdminCalls['ballots']> {
+    return this.#unlessDown({ keys: [], ballots: [], through: '', missing: [] });
+  }
+
   records(): ReturnType<AdminCalls['records']> {
     return this.#unlessDown({ records: [], clock: 0, missing: [] });
   }

@@ -20,16 +20,27 @@ export async function saveBackup(folder: string, files: AsyncIterable<BackupFile
   await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
   const kept = new Set<string>([MANIFEST_FILE]);
   const written = { parts: 0, bytes: 0 };
-  for await (const file of files) {
+  const save = async (file: BackupFile): Promise<void> => {
     const isLast = file.name === MANIFEST_FILE;
     kept.add(file.name);
     // The part files must be durable before the manifest that lists them.
     if (isLast) await syncFolder(folder);
-    else if (await hasIntactFile(folder, file.name)) continue;
+    else if (await hasIntactFile(folder, file.name)) return;
     await writeFileAtomic(join(folder, file.name), file.bytes);
-    if (isLast) continue;
+    if (isLast) return;
     written.parts += 1;
     written.bytes += file.bytes.length;
+  };
+  // Each file is saved while the next one is produced.
+  let saving = Promise.resolve();
+  try {
+    for await (const file of files) {
+      await saving;
+      saving = save(file);
+      saving.catch(() => undefined);
+    }
+  } finally {
+    await saving;
   }
   await syncFolder(folder);
   for (const name of await readdir(folder)) {

@@ -4,11 +4,10 @@
  * it.
  */
 import { createHash } from 'node:crypto';
-import { promisify } from 'node:util';
-import { constants, gunzip, gzip } from 'node:zlib';
 import { hashText } from '../../core/hash.js';
 import { ENTRY_HEAD_BYTES } from '../../core/log/entry.js';
 import { PayloadReader, PayloadWriter } from '../../core/log/payload.js';
+import { compress, decompress } from './part-compression.js';
 
 export interface BackupEntry {
   readonly key: string;
@@ -36,9 +35,8 @@ export const PART_BYTES = 4 * 1024 * 1024;
 /** Maximum part size as a multiple of the average, because a part must fit in memory. About 2% of parts reach it. */
 const MAX_SIZE_FACTOR = 4;
 const HASHES = 2 ** 32;
-
-const compress = promisify(gzip);
-const decompress = promisify(gunzip);
+/** The lengths that precede an entry's key and record. */
+const LENGTHS_BYTES = 8;
 
 export async function* splitIntoParts(
   entries: AsyncIterable<readonly BackupEntry[]>,
@@ -63,8 +61,7 @@ export async function* splitIntoParts(
 }
 
 export async function packPart({ entries, position }: Part): Promise<BackupFile> {
-  const payload = new PayloadWriter();
-  payload.begin();
+  const payload = new PayloadWriter(entries.reduce((sum, entry) => sum + sizeOf(entry) + LENGTHS_BYTES, 0));
   if (position !== undefined) {
     // Older releases see an empty part, and then refuse the manifest's format.
     payload.count(0);
@@ -75,7 +72,7 @@ export async function packPart({ entries, position }: Part): Promise<BackupFile>
     payload.text(key);
     payload.blob(record);
   }
-  const bytes = await compress(payload.end().subarray(ENTRY_HEAD_BYTES), { level: constants.Z_BEST_SPEED });
+  const bytes = await compress(payload.end().subarray(ENTRY_HEAD_BYTES));
   return { name: nameOf(bytes), bytes };
 }
 

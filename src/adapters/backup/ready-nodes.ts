@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAccessDenied, type FulcrumError } from '../../core/errors.js';
 import { Ring } from '../../core/ring.js';
+import { supportsFeature, WIRE_VERSION_MIN, type WireFeature } from '../../core/wire-version.js';
 import type { AdminCalls, NodeReport } from '../../ports/admin.js';
 
 /** A connection and the status of the node that it reached. */
@@ -25,6 +26,8 @@ export class ReadyNodes {
   readonly #indirect = new Set<AdminCalls>();
 
   #ring = new Ring({ nodes: [], replicas: 0 });
+  #readyReplicas = new Map<readonly string[], readonly string[]>();
+  #wireVersion = WIRE_VERSION_MIN;
   #refreshing: Promise<void> | undefined;
   #isClosed = false;
   /** A node's rejection of the credentials during the current refresh. */
@@ -46,9 +49,14 @@ export class ReadyNodes {
     for (const calls of [...this.#calls.values(), ...this.#indirect]) calls.close();
   }
 
-  /** Returns the key's ready replicas, in ring order. */
-  replicasOf(key: string): string[] {
-    return this.ready.size === 0 ? [] : this.#ring.replicasOf(key).filter((id) => this.ready.has(id));
+  /** Returns the key's ready replicas, in ring order. Until the next refresh, equal lists are the same object. */
+  replicasOf(key: string): readonly string[] {
+    return this.ready.size === 0 ? [] : this.#readyReplicas.get(this.#ring.replicasOf(key))!;
+  }
+
+  /** Whether every node that answered the last refresh has the feature. */
+  support(feature: WireFeature): boolean {
+    return supportsFeature(feature, this.#wireVersion);
   }
 
   /** Looks for the nodes, unless some are known. */
@@ -77,6 +85,7 @@ export class ReadyNodes {
     if (known === undefined && denial !== undefined) throw denial;
     if (known === undefined) return;
     this.addresses = known.nodes.map(({ address }) => address);
+    this.#wireVersion = Math.min(...reached.map(({ report }) => report.wireVersion));
     this.#ring = new Ring({
       ...known.members,
       nodes: known.nodes.map(({ id }) => id),
@@ -84,6 +93,7 @@ export class ReadyNodes {
       lost: [],
     });
     this.ready = new Map(reached.filter(({ report }) => report.ready).map(({ calls, report }) => [report.node, calls]));
+    this.#readyReplicas = new Map(this.#ring.replicaSets.map((all) => [all, all.filter((id) => this.ready.has(id))]));
   }
 
   /**

@@ -1,16 +1,20 @@
 /**
  * Reads records for a backup through the Admin service. Each key is requested from one replica, which queries the
- * others. A failed request is retried on another replica, so nodes may restart during the backup.
+ * others unless it holds the listed ballot. A failed request is retried on another replica, so nodes may restart during
+ * the backup.
  */
 import type { Micros } from '../../core/register/ballot.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
 import { retryableRefusal, type FulcrumError } from '../../core/errors.js';
-import type { AdminCalls } from '../../ports/admin.js';
+import type { AdminCalls, RecordsRequest } from '../../ports/admin.js';
 import type { BackupEntry } from './part-files.js';
 import { RETRY_TIMEOUT_MS, type ReadyNodes } from './ready-nodes.js';
 
 const BATCH_KEYS = { min: 32, max: 1_000 };
 const RECORDS_TIMEOUT_MS = 30_000;
+
+/** The records that have arrived and have not been yielded yet, by the index of their key. */
+type Found = (Uint8Array | undefined)[];
 
 export class RecordReader {
   /** The highest clock value that any node has reported. */
@@ -31,54 +35,77 @@ export class RecordReader {
    * `RETRY_TIMEOUT_MS`.
    */
   async read(keys: readonly string[]): Promise<readonly BackupEntry[]> {
-    const found = new Map<string, Uint8Array>();
-    let endMs = performance.now() + RETRY_TIMEOUT_MS;
-    await this.nodes.discover();
-    for (let left = keys; left.length > 0; left = keys.filter((key) => !found.has(key))) {
-      const problem = await this.#readSome(left, found);
-      if (problem === undefined) continue;
-      if (left.some((key) => found.has(key))) endMs = performance.now() + RETRY_TIMEOUT_MS;
-      if (performance.now() > endMs) throw problem;
-      this.#replicaIndex += 1;
-      await this.nodes.recoverFrom(problem);
-    }
-    return keys.flatMap((key) => {
-      const record = found.get(key)!;
-      return record.length === 0 ? [] : [{ key, record }];
-    });
+    const entries: BackupEntry[] = [];
+    for await (const batch of this.batches({ keys, ballots: [] })) entries.push(...batch);
+    return entries;
   }
 
-  /** Fetches the keys' records from their replicas into `found`. Returns an error if some keys could not be read. */
-  async #readSome(keys: readonly string[], found: Map<string, Uint8Array>): Promise<Error | undefined> {
-    const shares = new Map<AdminCalls, string[]>();
-    let problem: Error | undefined;
-    for (const key of keys) {
-      // Sorting sends neighbouring keys to the same node, which then reads them as one range.
-      const replicas = this.nodes.replicasOf(key).sort();
-      const source = this.nodes.ready.get(replicas[this.#replicaIndex % replicas.length] ?? '');
-      if (source === undefined) problem = noReplicaReady(key);
-      else if (!shares.get(source)?.push(key)) shares.set(source, [key]);
+  /** Like {@link read}, but yields after each round of requests, which limits the memory that large values take. */
+  async *batches(request: RecordsRequest): AsyncGenerator<readonly BackupEntry[], void> {
+    const { keys } = request;
+    const found: Found = keys.map(() => undefined);
+    await this.nodes.discover();
+    for (let next = 0; next < keys.length;) {
+      await this.#readAtLeastOne(request, next, found);
+      const entries: BackupEntry[] = [];
+      for (let record = found[next]; record !== undefined; record = found[++next]) {
+        if (record.length > 0) entries.push({ key: keys[next]!, record });
+        found[next] = undefined;
+      }
+      yield entries;
     }
-    const asked = [...shares].map(([source, share]) => this.#fetch(source, share, found));
+  }
+
+  /** Repeats rounds of requests until `found` has the record at the index `first`. */
+  async #readAtLeastOne(request: RecordsRequest, first: number, found: Found): Promise<void> {
+    let endMs = Infinity;
+    while (found[first] === undefined) {
+      const replicaIndex = this.#replicaIndex;
+      const problem = await this.#readSome(request, first, found);
+      if (problem === undefined) return;
+      if (performance.now() > endMs) throw problem;
+      endMs = Math.min(endMs, performance.now() + RETRY_TIMEOUT_MS);
+      // Concurrent requests that fail on one replica must not skip the next one.
+      if (this.#replicaIndex === replicaIndex) this.#replicaIndex += 1;
+      await this.nodes.recoverFrom(problem);
+    }
+  }
+
+  /** Sends one request to each node that has keys to read. Returns an error if some keys could not be read. */
+  async #readSome(request: RecordsRequest, first: number, found: Found): Promise<Error | undefined> {
+    const { keys } = request;
+    const sources = new Map<readonly string[], AdminCalls | undefined>();
+    const shares = new Map<AdminCalls, number[]>();
+    let problem: Error | undefined;
+    for (let at = first; at < keys.length; at += 1) {
+      if (found[at] !== undefined) continue;
+      const replicas = this.nodes.replicasOf(keys[at]!);
+      // Sorting sends neighbouring keys to the same node, which then reads them as one range.
+      if (!sources.has(replicas))
+        sources.set(replicas, this.nodes.ready.get(replicas.toSorted()[this.#replicaIndex % replicas.length] ?? ''));
+      const source = sources.get(replicas);
+      if (source === undefined) problem ??= noReplicaReady(keys[at]!);
+      else if (!shares.get(source)?.push(at)) shares.set(source, [at]);
+    }
+    const asked = [...shares].map(([source, share]) => this.#fetch(source, request, share, found));
     for (const answer of await Promise.allSettled(asked))
       if (answer.status === 'rejected') problem = answer.reason as Error;
     return problem;
   }
 
-  async #fetch(source: AdminCalls, keys: readonly string[], found: Map<string, Uint8Array>): Promise<void> {
-    for (let at = 0; at < keys.length;) {
-      const batchSize = this.#batchSizes.get(source) ?? BATCH_KEYS.max;
-      const some = keys.slice(at, at + batchSize);
-      const startedMs = performance.now();
-      const { records, clock, missing } = await source.records(some, RECORDS_TIMEOUT_MS);
-      if (records.length === 0) throw noReplicaReady(some[0]!);
-      for (const [index, record] of records.entries()) found.set(some[index]!, record);
-      for (const node of missing) this.onMissing?.(node);
-      this.clock = Math.max(this.clock, clock);
-      const fitting = nextBatchSize(batchSize, performance.now() - startedMs, BATCH_KEYS);
-      this.#batchSizes.set(source, records.length < some.length ? records.length : Math.min(fitting, batchSize * 2));
-      at += records.length;
-    }
+  async #fetch(source: AdminCalls, request: RecordsRequest, share: readonly number[], found: Found): Promise<void> {
+    const batchSize = this.#batchSizes.get(source) ?? BATCH_KEYS.max;
+    const some = share.slice(0, batchSize);
+    const keys = some.map((at) => request.keys[at]!);
+    const ballots = request.ballots.length === 0 ? [] : some.map((at) => request.ballots[at]!);
+    const startedMs = performance.now();
+    const { records, clock, missing } = await source.records({ keys, ballots }, RECORDS_TIMEOUT_MS);
+    if (records.length === 0) throw noReplicaReady(keys[0]!);
+    for (let index = 0; index < records.length; index += 1) found[some[index]!] = records[index];
+    for (const node of missing) this.onMissing?.(node);
+    this.clock = Math.max(this.clock, clock);
+    const fitting = nextBatchSize(batchSize, performance.now() - startedMs, BATCH_KEYS);
+    this.#batchSizes.set(source, records.length < some.length ? records.length : Math.min(fitting, batchSize * 2));
   }
 }
 

@@ -74,11 +74,26 @@ export function encodeRecord(record: ReplicaRecord): Uint8Array {
   return encodeWith(allocateBytes, record);
 }
 
+/** Encodes records that are not kept, into one buffer. Null becomes an empty array. */
+export function encodeRecords(records: readonly (ReplicaRecord | null)[]): Uint8Array[] {
+  const sizes = records.map((record) => (record === null ? 0 : FLAGS_AT + recordBytes(record)));
+  const { buffer } = Buffer.allocUnsafeSlow(sizes.reduce((sum, size) => sum + size, 0));
+  let offset = 0;
+  return records.map((record, at) => {
+    const bytes = new Uint8Array(buffer, offset, sizes[at]);
+    offset += bytes.length;
+    return record === null ? bytes : encodeInto(bytes, record);
+  });
+}
+
 function encodeWith(allocate: (length: number) => Uint8Array, record: ReplicaRecord): Uint8Array {
   // A large state stays cached, so encode it into its own buffer. This lets the shared network buffers that it
   // references be garbage collected.
   if (record.state !== null && record.state.size > SHARED_STATE_BYTES_MAX) encodeState(record.state);
-  const bytes = allocate(FLAGS_AT + recordBytes(record));
+  return encodeInto(allocate(FLAGS_AT + recordBytes(record)), record);
+}
+
+function encodeInto(bytes: Uint8Array, record: ReplicaRecord): Uint8Array {
   bytes[0] = FORMAT;
   writeRecord(record, bytes, FLAGS_AT);
   writeUint32(bytes, CHECKSUM_AT, checksum(bytes));

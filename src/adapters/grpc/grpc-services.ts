@@ -66,7 +66,10 @@ function serviceOf(name: string): ServiceDefinition {
 
 function codecOf(type: protobuf.Type) {
   return {
-    serialize: (message: object) => Buffer.from(type.encode(type.fromObject(message)).finish()),
+    serialize: (message: object): Buffer => {
+      const { buffer, byteOffset, length } = type.encode(type.fromObject(message)).finish();
+      return Buffer.from(buffer, byteOffset, length);
+    },
     deserialize: (bytes: Buffer): object => type.toObject(type.decode(bytes), PROTO_OPTIONS),
   };
 }

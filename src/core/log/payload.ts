@@ -17,8 +17,13 @@ const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
 /** Builds payloads in a reused buffer. Each result is valid only until the next `begin`. */
 export class PayloadWriter {
   readonly #encoder = new TextEncoder();
-  #bytes = new Uint8Array(INITIAL_BYTES);
+  #bytes: Uint8Array;
   #at = ENTRY_HEAD_BYTES;
+
+  /** @param expectedBytes - the approximate size of the first payload, which needs no `begin` */
+  constructor(expectedBytes = 0) {
+    this.#bytes = new Uint8Array(INITIAL_BYTES + expectedBytes);
+  }
 
   begin(): void {
     if (this.#bytes.length > KEPT_BYTES) this.#bytes = new Uint8Array(KEPT_BYTES);

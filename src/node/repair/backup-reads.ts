@@ -8,7 +8,7 @@ import type { Ballot } from '../../core/register/ballot.js';
 import type { State } from '../../core/register/state.js';
 import type { Ring } from '../../core/ring.js';
 import type { Kv } from '../../ports/kv.js';
-import type { RecordsDone } from '../../ports/admin.js';
+import type { RecordsDone, RecordsRequest } from '../../ports/admin.js';
 import type { AgreedRecords } from '../scan/agreed-records.js';
 import type { ScanService } from '../scan/scan-service.js';
 import { forEachLimited } from './for-each-limited.js';
@@ -33,9 +33,9 @@ interface FullRead {
   readonly answered: readonly string[];
 }
 
-/** Reads the records of `keys` in order for a backup, stopping when the reply reaches its size limit. */
-export function readBackupRecords(deps: BackupReadDeps, keys: readonly string[], done: RecordsDone): void {
-  deps.scans.agreedRecords(keys, BYTES_MAX, (agreed) => readRemaining(deps, keys, agreed, done));
+/** Reads the records of the keys in order for a backup, stopping when the reply reaches its size limit. */
+export function readBackupRecords(deps: BackupReadDeps, request: RecordsRequest, done: RecordsDone): void {
+  deps.scans.agreedRecords(request, BYTES_MAX, (agreed) => readRemaining(deps, request.keys, agreed, done));
 }
 
 /** Completes the result of the range reads with a normal read of each other key. */
@@ -46,29 +46,34 @@ function readRemaining(
   done: RecordsDone,
 ): void {
   const found: (ReplicaRecord | null)[] = [];
-  const missing = new Set<string>();
+  const missing = new Set(agreed.missing);
   let failure: FulcrumError | undefined;
   let bytes = 0;
+  const add = (index: number, record: ReplicaRecord | null): void => {
+    found[index] = record;
+    bytes += record?.state?.size ?? 0;
+  };
   const read = (index: number, ended: () => void): void => {
     // Start no more reads after a failure or at the size limit. Reads in flight still finish, so the result has no
     // gaps.
     if (failure !== undefined || bytes > BYTES_MAX) return ended();
+    const known = agreed.records[index];
+    if (known !== undefined) {
+      add(index, backupRecord(known.accepted, known.state!));
+      return ended();
+    }
     const key = keys[index]!;
-    const take = (fullRead: FullRead | FulcrumError): void => {
+    readFullRecord(execute, ring.replicasOf(key).length, key, 'ALL', (fullRead) => {
       if (fullRead instanceof FulcrumError) failure = fullRead;
       else {
-        found[index] = fullRead.record;
-        bytes += fullRead.record?.state?.size ?? 0;
+        add(index, fullRead.record);
         // Look up the replicas again, because a rebalance may have moved the key during the read.
         for (const replica of ring.replicasOf(key)) if (!fullRead.answered.includes(replica)) missing.add(replica);
       }
       ended();
-    };
-    const known = agreed.get(key);
-    if (known === undefined) readFullRecord(execute, ring.replicasOf(key).length, key, 'ALL', take);
-    else take({ record: backupRecord(known.record.accepted, known.record.state!), answered: known.answered });
+    });
   };
-  forEachLimited([...keys.keys()], CONCURRENCY, read, () => {
+  forEachLimited([...agreed.records.keys()], CONCURRENCY, read, () => {
     if (failure === undefined) done(null, found.slice(0, fitting(found)), [...missing]);
     else done(failure, [], []);
   });

@@ -5,7 +5,9 @@ import { NO_PAGE, type Reply, type ScanRequest } from '../../core/request.js';
 import { DeletedSpans } from '../../core/scan/deleted-spans.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import type { RangeMessage } from '../../core/scan/range-rows.js';
+import type { BallotPage, RecordsRequest } from '../../ports/admin.js';
 import type { Epochs } from '../../ports/peers.js';
+import { listBallots } from './agreed-ballots.js';
 import { AgreedRecordsCall, type AgreedRecords, type AgreedRecordsDeps } from './agreed-records.js';
 import { readLocalRange } from './local-range.js';
 import { PageCall, type PageCallDeps, type PagePlan } from './page-call.js';
@@ -30,20 +32,29 @@ export class ScanService {
     if (range === undefined) return done(NO_PAGE);
     const level = request.level ?? defaultLevel(policy());
     const plan = { request, range, level, startedMs: context.clock.monotonicMs() };
-    const finish = (reply: Reply): void => {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#running -= 1;
-      else context.clock.defer(next);
-      done(reply);
-    };
-    if (this.#running === RUNNING_PAGES_MAX) return void this.#waiting.push(() => this.#run(plan, finish));
-    this.#running += 1;
-    this.#run(plan, finish);
+    this.#inTurn((finish) => this.#run(plan, finish), done);
+  }
+
+  /** Lists a page of the cluster's keys and their ballots, for a backup. */
+  ballots(from: string, done: (page: BallotPage | Error) => void): void {
+    this.#inTurn((finish) => listBallots(this.#deps, from, finish), done);
   }
 
   /** Finds the full records of those keys on which the replicas agree, for a backup. */
-  agreedRecords(keys: readonly string[], bytesMax: number, done: (agreed: AgreedRecords) => void): void {
-    new AgreedRecordsCall(this.#deps, keys, bytesMax, done).start();
+  agreedRecords(request: RecordsRequest, bytesMax: number, done: (agreed: AgreedRecords) => void): void {
+    new AgreedRecordsCall(this.#deps, request, bytesMax, done).start();
+  }
+
+  #inTurn<Page>(run: (finish: (page: Page) => void) => void, done: (page: Page) => void): void {
+    const finish = (page: Page): void => {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#running -= 1;
+      else this.#deps.context.clock.defer(next);
+      done(page);
+    };
+    if (this.#running === RUNNING_PAGES_MAX) return void this.#waiting.push(() => run(finish));
+    this.#running += 1;
+    run(finish);
   }
 
   /** Reads the page again if the policy changed meanwhile, because its first receipts are then outdated (rule 19). */

@@ -2,7 +2,7 @@ import test from 'ava';
 import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { Ring } from '../../../src/core/ring.js';
-import type { AdminCalls, NodeReport, RecordReport } from '../../../src/ports/admin.js';
+import type { AdminCalls, NodeReport, RecordReport, RecordsRequest } from '../../../src/ports/admin.js';
 import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
 
 const IDS = ['n1', 'n2', 'n3', 'n4'];
@@ -17,7 +17,7 @@ function node(id: string, { maxRecords = Infinity, lastsFor = Infinity } = {}) {
     asked.length > lastsFor ? Promise.reject(new FulcrumError(GONE)) : Promise.resolve(answer());
   const calls = {
     status: () => unlessGone(() => ({ node: id, nodes: NODES, replicas: 3, ready: true }) as unknown as NodeReport),
-    records: (keys: readonly string[]): Promise<RecordReport> => {
+    records: ({ keys }: RecordsRequest): Promise<RecordReport> => {
       asked.push(keys.length);
       return unlessGone(() => {
         if (keys.some((key) => !ring.replicasOf(key).includes(id))) throw new Error('not one of its keys');

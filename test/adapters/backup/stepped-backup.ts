@@ -86,7 +86,9 @@ export class SteppedBackup {
 
   #read(key: string): BackupEntry[] {
     const record = resultOf<Uint8Array | null>(this.cluster, (done) =>
-      this.cluster.of(this.#via).node.records([key], (error, [found]) => done(error ?? found?.state?.value ?? null)),
+      this.cluster
+        .of(this.#via)
+        .node.records({ keys: [key], ballots: [] }, (error, [found]) => done(error ?? found?.state?.value ?? null)),
     );
     const entries = record === null ? [] : [{ key, record: Uint8Array.from(record) }];
     this.afterRead(key);

@@ -2,10 +2,9 @@ import test from 'ava';
 import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
 import { POLICIES } from '../../../src/core/policy.js';
-import { OpWindow } from '../../../src/core/register/op-window.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { sameVersion } from '../../../src/core/register/version.js';
-import type { StoreEntry } from '../../../src/ports/store.js';
+import type { BallotPage } from '../../../src/ports/admin.js';
 import { Prng } from '../../sim/plan/prng.js';
 import { text } from '../../core/register/operations.js';
 import { isAccept } from '../fake-network.js';
@@ -17,12 +16,22 @@ interface Found {
   readonly missing: readonly string[];
 }
 
-function recordsOf(cluster: TestCluster, id: string, keys: readonly string[]): Found {
+function recordsOf(cluster: TestCluster, id: string, keys: readonly string[], ballots: readonly string[] = []): Found {
   const answers: Found[] = [];
-  cluster.of(id).node.records(keys, (error, records, missing) => answers.push({ error, records, missing }));
+  cluster
+    .of(id)
+    .node.records({ keys, ballots }, (error, records, missing) => answers.push({ error, records, missing }));
   cluster.timeline.settle();
   for (let ms = 0; ms < 10_000 && answers.length === 0; ms += 5) cluster.timeline.advance(5);
   if (answers.length !== 1) throw new Error(`answered ${answers.length} times`);
+  return answers[0]!;
+}
+
+function ballotsOf(cluster: TestCluster, id: string, from = ''): BallotPage {
+  const answers: (BallotPage | Error)[] = [];
+  cluster.of(id).node.ballots(from, (page) => answers.push(page));
+  for (cluster.timeline.settle(); answers.length === 0;) cluster.timeline.advance(5);
+  if (answers[0] instanceof Error) throw answers[0];
   return answers[0]!;
 }
 
@@ -111,10 +120,51 @@ test('a backup of uncached keys reads ranges and no single key, also while a nod
   check(keys.slice(1_200), ['n3']);
 });
 
+test('with listed ballots, the peers pass over the keys once and read no single key', (t) => {
+  const cluster = new TestCluster();
+  cluster.written('n1', 'a', 'v', 'ALL');
+  const stores = [...cluster.members.values()].map(({ store }) => store);
+  for (const { records } of stores) for (const key of SORTED) records.set(key, records.get('a')!);
+  const { keys, ballots, through } = ballotsOf(cluster, 'n3', 'k');
+  t.deepEqual([keys, through], [SORTED, '']);
+  cluster.network.isolate('n1');
+  t.deepEqual(
+    recordsOf(cluster, 'n1', keys, ballots).records.map(valueOf),
+    SORTED.map(() => 'v'),
+  );
+  t.false(stores.some(({ reads }) => reads.flat().some((key) => SORTED.includes(key))));
+});
+
+test('a record that has changed since its ballot was listed is not returned without the other replicas', (t) => {
+  const cluster = new TestCluster();
+  const key = cluster.key('n1');
+  cluster.written('n1', key, 'old', 'ALL');
+  const { keys, ballots } = ballotsOf(cluster, 'n3');
+  cluster.written('n1', key, 'new', 'ALL');
+  t.is(valueOf(recordsOf(cluster, 'n1', keys, ballots).records[0]), 'new');
+  cluster.network.isolate('n1');
+  t.not(recordsOf(cluster, 'n1', keys, ballots).error, null);
+});
+
+test('a listing of ballots finds writes on a single replica, or reports it as missing, and needs a majority', (t) => {
+  const cluster = new TestCluster({ policy: 'PA/EL' });
+  const [changed, created] = [cluster.key('n1'), cluster.key('n1')];
+  cluster.written('n1', changed, 'old', 'ALL');
+  cluster.network.passes = ({ frame }) => !isAccept(frame);
+  for (const key of [changed, created]) cluster.written('n1', key, 'only here', 'ONE');
+  const expected = { keys: [changed, created].sort(), ballots: ['', ''], through: '', missing: [] };
+  t.deepEqual(ballotsOf(cluster, 'n3'), expected);
+  cluster.network.isolate('n1');
+  const { keys, missing } = ballotsOf(cluster, 'n3');
+  t.deepEqual([keys, missing], [[changed], ['n1']]);
+  cluster.network.isolate('n2');
+  t.throws(() => ballotsOf(cluster, 'n3'), { code: 'UNAVAILABLE' });
+});
+
 test('range reads give a backup the same records as single reads, with deletes, TTLs and stale replicas', (t) => {
-  for (let seed = 0; seed < 8; seed += 1) {
+  for (let seed = 0; seed < 16; seed += 1) {
     const random = new Prng(seed, 'backup reads');
-    const nodes = ['n1', 'n2', 'n3', ...(seed < 4 ? [] : ['n4', 'n5'])];
+    const nodes = ['n1', 'n2', 'n3', ...(seed % 8 < 4 ? [] : ['n4', 'n5'])];
     const cluster = new TestCluster({ nodes, policy: POLICIES[seed % 4]! });
     const keys = SORTED.filter((key) => cluster.replicasOf(key).includes('n1'));
     for (const key of [...keys, ...keys].filter(() => random.chance(0.7))) {
@@ -128,20 +178,18 @@ test('range reads give a backup the same records as single reads, with deletes, 
     }
     cluster.network.passes = () => true;
     cluster.timeline.advance(100);
-    // Some records of a real store have no operation window in a range read.
-    const { store } = cluster.of('n1');
-    const range = store.range.bind(store);
-    const strip = ({ key, record }: StoreEntry, at: number): StoreEntry => ({
-      key,
-      record: at % 2 === 0 ? record : { ...record, state: record.state?.with({ window: OpWindow.EMPTY }) ?? null },
-    });
-    store.range = (bounds, limit, done) =>
-      range(bounds, limit, (error, page) => done(error, { ...page, entries: page.entries.map(strip) }));
-    const read = (order: readonly string[]) =>
-      recordsOf(cluster, 'n1', order).records.map(
+    const read = (order: readonly string[], ballots?: readonly string[]) =>
+      recordsOf(cluster, 'n1', order, ballots).records.map(
         (record) => record && Buffer.from(encodeRecord(record)).toString('hex'),
       );
-    const ranged = read(keys);
+    const readListed = (): (string | null)[] => {
+      const page = ballotsOf(cluster, random.pick(nodes));
+      t.true(page.ballots.some((ballot) => ballot !== ''));
+      const records = read(page.keys, page.ballots);
+      return keys.map((key) => records[page.keys.indexOf(key)] ?? null);
+    };
+    // The first read repairs the stale replicas, so each path needs clusters of its own.
+    const ranged = seed < 8 ? read(keys) : readListed();
     t.true(ranged.filter((record) => record !== null).length > 10);
     // Keys in descending order span no range, so each is read by itself.
     t.deepEqual(ranged, read(keys.toReversed()).reverse(), `seed ${seed}`);

@@ -7,10 +7,12 @@ import type { Policy } from '../../../core/policy.js';
 import type { ValueEncoding } from '../../../core/register/state.js';
 import type {
   AdminCalls,
+  BallotPage,
   ConflictPage,
   NodeReport,
   PolicyStep,
   RecordReport,
+  RecordsRequest,
   ReportedConflict,
   ReportedSide,
   UserReport,
@@ -68,8 +70,12 @@ export class AdminClient implements AdminCalls {
     return { conflicts: conflicts.map((one) => this.#reported(one)), next };
   }
 
-  records(keys: readonly string[], timeoutMs: number): Promise<RecordReport> {
-    return this.#ask('Records', { keys }, timeoutMs);
+  ballots(from: string, timeoutMs: number): Promise<BallotPage> {
+    return this.#ask('Ballots', { from }, timeoutMs);
+  }
+
+  records(request: RecordsRequest, timeoutMs: number): Promise<RecordReport> {
+    return this.#ask('Records', request, timeoutMs);
   }
 
   async marks(request: MarkRequest, timeoutMs: number): Promise<MarkReport> {
@@ -183,6 +189,7 @@ type Method =
   | 'Status'
   | 'ChangePolicy'
   | 'Conflicts'
+  | 'Ballots'
   | 'Records'
   | 'Marks'
   | 'Inspect'

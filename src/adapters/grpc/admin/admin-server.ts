@@ -7,9 +7,10 @@ import { isPolicy, POLICIES } from '../../../core/policy.js';
 import { WATCHER_LIMIT_MESSAGE } from '../../../core/live/watchers.js';
 import { formatVersion } from '../../../core/register/version.js';
 import type { Conflict, ConflictSide } from '../../../core/repair/conflict-ledger.js';
-import type { AdminService, LiveSource } from '../../../ports/admin.js';
+import { boundProblem } from '../../../core/scan/key-range.js';
+import type { AdminService, LiveSource, RecordsRequest } from '../../../ports/admin.js';
 import type { Hello } from '../../../ports/pipe.js';
-import { encodeRecord } from '../../disk/record-codec.js';
+import { encodeRecords } from '../../disk/record-codec.js';
 import type { ClusterVersions } from '../../../core/wire-version.js';
 import { refusal } from '../grpc-errors.js';
 import { changeMembersHandler } from './member-server.js';
@@ -23,8 +24,8 @@ interface ChangePolicyRequest {
   readonly policy: string;
 }
 
-interface RecordsRequest {
-  readonly keys: readonly string[];
+interface BallotsRequest {
+  readonly from: string;
 }
 
 interface ConflictsRequest {
@@ -49,6 +50,7 @@ export function adminHandlers({ admin, live, hello, versions }: AdminHandlerDeps
     Status: status as UntypedHandleCall,
     ChangePolicy: changePolicyHandler(admin) as UntypedHandleCall,
     Conflicts: conflictsHandler(admin) as UntypedHandleCall,
+    Ballots: ballotsHandler(admin) as UntypedHandleCall,
     Records: recordsHandler(admin, hello) as UntypedHandleCall,
     Marks: marksHandler(admin) as UntypedHandleCall,
     ChangeMembers: changeMembersHandler(admin) as UntypedHandleCall,
@@ -90,12 +92,24 @@ function conflictsHandler(admin: AdminService) {
   };
 }
 
+function ballotsHandler(admin: AdminService) {
+  return ({ request }: ServerUnaryCall<BallotsRequest, object>, answer: sendUnaryData<object>): void => {
+    const problem = boundProblem('from', request.from);
+    if (problem !== undefined) return answer(refusal('INVALID_ARGUMENT', problem));
+    admin.ballots(request.from, (page) => {
+      if (page instanceof Error) answer(refusal('UNAVAILABLE', page.message));
+      else answer(null, page);
+    });
+  };
+}
+
 function recordsHandler(admin: AdminService, hello: () => Hello) {
   return ({ request }: ServerUnaryCall<RecordsRequest, object>, answer: sendUnaryData<object>): void => {
-    admin.records(request.keys, (error, records, missing) => {
+    if (request.ballots.length > 0 && request.ballots.length !== request.keys.length)
+      return answer(refusal('INVALID_ARGUMENT', 'ballots must be empty or have one entry per key'));
+    admin.records(request, (error, records, missing) => {
       if (error !== null) return answer(refusal('UNAVAILABLE', error.message));
-      const encoded = records.map((record) => (record === null ? new Uint8Array(0) : encodeRecord(record)));
-      answer(null, { records: encoded, clock: hello().clock, missing });
+      answer(null, { records: encodeRecords(records), clock: hello().clock, missing });
     });
   };
 }

@@ -3,6 +3,8 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backupOf } from '../../../adapters/backup/backup-files.js';
 import { manifestIn, saveBackup } from '../../../adapters/backup/backup-folder.js';
+import { ballotPages } from '../../../adapters/backup/ballot-pages.js';
+import { listedEntries } from '../../../adapters/backup/listed-entries.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from '../../../adapters/backup/manifest.js';
 import type { BackupEntry, BackupFile } from '../../../adapters/backup/part-files.js';
 import { RateLimit } from '../../../adapters/backup/rate-limit.js';
@@ -16,9 +18,9 @@ import { systemClock } from '../../../adapters/system/system-clock.js';
 import { CodecError } from '../../../adapters/wire/codec-error.js';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../../core/errors.js';
-import { USERS_KEY } from '../../../core/permissions.js';
 import { MARK_LIFETIME_MS } from '../../../core/transaction/slot.js';
 import type { Client } from '../../../index.js';
+import { BALLOTS_GRACE_MS } from '../../../ports/admin.js';
 import type { NodesOptions } from '../../arguments.js';
 import { locateNodes } from '../../cluster/locate-cluster.js';
 import { STOP_SIGNALS } from '../../stop-signals.js';
@@ -33,10 +35,6 @@ export interface TakeOptions extends NodesOptions {
   readonly atomic: boolean;
 }
 
-/**
- * How long a backup waits for a slow node to list its keys. That node may hold the only copy of a write at level ONE.
- */
-const STRAGGLER_GRACE_MS = 5_000;
 /** How often a backup to a folder starts again after it has lost track of transactions. */
 const RESTARTS_MAX = 2;
 /** How long an interrupted backup tries to remove its marks. */
@@ -105,8 +103,12 @@ async function save(
   try {
     if (options.atomic) await begin(tracker, output);
     const limit = new RateLimit(options.rate);
-    const listing = client.listKeys({ graceMs: STRAGGLER_GRACE_MS, onMissing });
-    const entries = step(`backup ${to}`, tracker.guard(entriesOf(listing, reader, limit)));
+    const listing = ballotPages({
+      nodes,
+      listKeys: (from) => client.listKeys({ from, graceMs: BALLOTS_GRACE_MS, onMissing }),
+      onMissing,
+    });
+    const entries = step(`backup ${to}`, tracker.guard(atRate(listedEntries(listing, reader), limit)));
     const overrides = options.atomic
       ? step(`backup ${to}: changes by transactions`, tracker.overrides(limit))
       : undefined;
@@ -177,29 +179,11 @@ class ManifestCapture {
   }
 }
 
-/** Yields the records to back up, in batches: first the user accounts, then every key. Prefetches one batch. */
-async function* entriesOf(
-  listing: AsyncIterable<readonly string[]>,
-  reader: RecordReader,
-  limit: RateLimit,
-): AsyncGenerator<readonly BackupEntry[]> {
-  const readAhead = (some: readonly string[]): Promise<readonly BackupEntry[]> => {
-    const entries = reader.read(some);
-    // Prevent an unhandled rejection: if listing the keys fails first, this prefetch is never awaited.
-    entries.catch(() => undefined);
-    return entries;
-  };
-  let reading = readAhead([USERS_KEY]);
-  const page = async (): Promise<readonly BackupEntry[]> => {
-    const entries = await reading;
-    await limit.admit(entries);
-    return entries;
-  };
-  for await (const listed of listing) {
-    yield await page();
-    reading = readAhead(listed);
+async function* atRate(pages: Pages, limit: RateLimit): Pages {
+  for await (const page of pages) {
+    await limit.admit(page);
+    yield page;
   }
-  yield await page();
 }
 
 /** Passes batches through, but throws UNAVAILABLE once any node is unreachable, so that the previous backup is kept. */

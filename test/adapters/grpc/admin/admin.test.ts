@@ -160,3 +160,12 @@ test('ChangeMembers accepts its actions and explains invalid requests', async (t
   t.is(wire.admin.asked.length, 5, 'only the request for eve passed validation');
   await wire.server.stop();
 });
+
+test('Ballots refuses an overlong bound, and Records refuses ballots that do not match its keys', async (t) => {
+  const wire = await startWire();
+  const caller = new AdminCaller(wire);
+  t.like(await caller.unary('Ballots', { from: 'a' }), { keys: ['a'], ballots: [''], through: '' });
+  await t.throwsAsync(caller.unary('Ballots', { from: 'a'.repeat(5_000) }), { message: /INVALID_ARGUMENT/ });
+  await t.throwsAsync(caller.unary('Records', { keys: ['a', 'b'], ballots: [''] }), { message: /INVALID_ARGUMENT/ });
+  await wire.server.stop();
+});

@@ -10,6 +10,7 @@ import type {
   ConflictsDone,
   PolicyStep,
   RecordsDone,
+  RecordsRequest,
   RefusedChange,
 } from '../../../../src/ports/admin.js';
 
@@ -61,7 +62,11 @@ export class FakeAdmin implements AdminService {
     done({ isEnabled: false, results: [] });
   }
 
-  records(keys: readonly string[], done: RecordsDone): void {
+  ballots(...[from, done]: Parameters<AdminService['ballots']>): void {
+    done({ keys: [from], ballots: [''], through: '', missing: [] });
+  }
+
+  records({ keys }: RecordsRequest, done: RecordsDone): void {
     done(
       null,
       keys.map(() => null),

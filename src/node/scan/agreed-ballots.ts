@@ -1,0 +1,60 @@
+/** Lists keys for a backup, each with the ballot that all its replicas hold (docs/protocol.md rule 22e). Reads no value. */
+import { LIST_BATCH_MAX } from '../../core/defaults.js';
+import { FulcrumError } from '../../core/errors.js';
+import { isConsensus } from '../../core/policy.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import { publicRange } from '../../core/scan/key-range.js';
+import type { MergedRow } from '../../core/scan/range-merge.js';
+import { BALLOTS_GRACE_MS, type BallotPage } from '../../ports/admin.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { PageCallDeps } from './page-call.js';
+import { RangeReader, type RangeReaderDeps } from './range-reader.js';
+
+/** With long keys, the rows of many nodes could exceed one message. A character takes up to three bytes. */
+const KEY_CHARACTERS_MAX = 1024 * 1024;
+/** The time for a majority to reply. */
+const TIMEOUT_MS = 4_000;
+
+export function listBallots(deps: PageCallDeps, from: string, done: (page: BallotPage | Error) => void): void {
+  const range = publicRange({ from, to: '', reverse: false })!;
+  readerOfAllReplicas(deps, BALLOTS_GRACE_MS).read(range, LIST_BATCH_MAX, (read) => {
+    if ('error' in read) return done(new FulcrumError(read.error));
+    const commitsExpiry = isConsensus(deps.policy(), 'QUORUM');
+    const page = { keys: [] as string[], ballots: [] as string[], missing: read.missing };
+    let characters = 0;
+    for (const merged of read.rows) {
+      const { row, status } = merged;
+      if (status === 'deleted' || (status === 'expired' && !commitsExpiry)) continue;
+      page.keys.push(row.key);
+      page.ballots.push(isAgreed(deps.context, merged) ? ballotText(row.accepted) : '');
+      if ((characters += row.key.length) > KEY_CHARACTERS_MAX) return done({ ...page, through: row.key });
+    }
+    done({ ...page, through: read.through ?? '' });
+  });
+}
+
+/** @param graceMs - how long to wait for the remaining replicas once a majority has replied */
+export function readerOfAllReplicas(deps: RangeReaderDeps, graceMs: number): RangeReader {
+  return new RangeReader(deps, {
+    level: 'QUORUM',
+    asksAll: true,
+    skipsDeleted: false,
+    withValues: false,
+    graceMs,
+    deadlineMs: deps.context.clock.monotonicMs() + TIMEOUT_MS + graceMs,
+  });
+}
+
+/** Whether every replica holds the same live value, except for a minority that is known to be down. */
+export function isAgreed({ ring, links }: CoordinatorContext, { status, replicas, holding }: MergedRow): boolean {
+  return (
+    status === 'live' &&
+    replicas.every((node, at) => (holding & (1 << at)) !== 0 || (ring.nodes.includes(node) && !links.reachable(node)))
+  );
+}
+
+/** Identifies a ballot. Its random incarnation makes the node's name redundant. */
+export function ballotText({ time, sub, incarnation }: Ballot): string {
+  // V8 formats two small integers several times faster than one large one.
+  return `${Math.floor(time / 2 ** 30)}.${time & (2 ** 30 - 1)}.${sub}.${incarnation}`;
+}
