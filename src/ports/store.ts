@@ -66,8 +66,21 @@ export interface StoreBatch {
   readonly frames?: readonly StoreFrame[];
   readonly records: readonly StoreChange[];
   readonly metadata: readonly MetadataChange[];
+  /** Only a {@link LoggedStore} accepts these. `summary` includes their effect. */
+  readonly copied?: readonly CopiedPage[] | undefined;
   /** A batch without this field invalidates the saved summary. */
   readonly summary?: SummaryChange | undefined;
+}
+
+/**
+ * New records of a bulk copy, with their index entries. A page is written atomically, but possibly after its batch, so a
+ * crash can keep the batch without it. Its keys must have no record, and must not change until `done` is called.
+ */
+export interface CopiedPage {
+  readonly records: readonly StoreEntry[];
+  readonly metadata: readonly MetadataChange[];
+  /** Called once the page is durable. It is not called if the batch fails. */
+  readonly done: (error: Error | null) => void;
 }
 
 /** The effect of a batch on the record summary (see {@link SummaryStore}). */

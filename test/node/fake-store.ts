@@ -1,5 +1,6 @@
 import type { ReplicaRecord } from '../../src/core/register/register.js';
 import type { KeyRange } from '../../src/core/scan/key-range.js';
+import { withPages } from '../../src/node/log/checkpoints.js';
 import type {
   Done,
   Expiry,
@@ -56,7 +57,8 @@ export class FakeStore implements LoggedStore {
     });
   }
 
-  write(batch: StoreBatch, done: (error: Error | null) => void): void {
+  write(given: StoreBatch, done: (error: Error | null) => void): void {
+    const batch = given.copied === undefined ? given : withPages(given, given.copied);
     this.writes.push(batch);
     this.#later(this.holdWrites, () => {
       const framed = batch.frames?.flatMap(({ changes }) => changes) ?? [];
@@ -64,6 +66,7 @@ export class FakeStore implements LoggedStore {
       if (this.failure === null) this.storedMetadata.change(batch.metadata);
       if (this.failure === null) this.position += 1;
       done(this.failure);
+      if (this.failure === null) for (const page of given.copied ?? []) page.done(null);
     });
   }
 

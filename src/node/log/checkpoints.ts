@@ -3,7 +3,8 @@
  * the starting point for recovery.
  */
 import type { Clock, Timer } from '../../ports/clock.js';
-import type { MetadataChange, Store } from '../../ports/store.js';
+import type { CopiedPage, MetadataChange, Store, StoreBatch } from '../../ports/store.js';
+import { storedCopyEntry } from './copy-positions.js';
 import type { Journal, JournalExtent, JournalUpdate } from './journal.js';
 import type { KeyFilter } from './key-filter.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
@@ -30,6 +31,8 @@ interface Job {
 interface CheckpointsOptions {
   readonly store: Store;
   readonly log: WriteAheadLog;
+  /** The checkpoint from which the store was recovered. */
+  readonly checkpoint: Checkpoint;
   readonly pending: PendingChanges;
   readonly filter: KeyFilter;
   readonly summary: Journal;
@@ -53,9 +56,13 @@ export class Checkpoints {
   /** The first write error that was not retried. Later flushes fail with it, because the backing store lacks changes. */
   #failure: Error | null = null;
   #timer: Timer | undefined;
+  /** The last checkpoint that was passed to the backing store. */
+  #latest: Checkpoint;
+  #copiedPages = 0;
 
   constructor(options: CheckpointsOptions) {
     this.#options = options;
+    this.#latest = options.checkpoint;
   }
 
   /** Whether a checkpoint would save anything. */
@@ -104,12 +111,36 @@ export class Checkpoints {
   /** Writes the journals, then the checkpoint entry that makes them valid. */
   #commit(checkpoint: Checkpoint, summary: JournalUpdate, done: Done): void {
     this.#options.log.assertCheckpoint(checkpoint.position);
-    const filter = this.#options.filter.takeUpdate();
-    const entry = checkpointEntry({ ...checkpoint, filter: filter.extent, summary: summary.extent });
-    this.flush(
-      commitSlices([...filter.chunks, ...summary.chunks], [entry, ...filter.deletions, ...summary.deletions]),
-      done,
-    );
+    this.flush(this.#commitSlices(checkpoint, summary), done);
+  }
+
+  *#commitSlices(checkpoint: Checkpoint, summary: JournalUpdate): Slices {
+    const [filter, copiedPages] = [this.#options.filter.takeUpdate(), this.#copiedPages];
+    const chunks = [...filter.chunks, ...summary.chunks];
+    while (chunks.length > CHUNKS_PER_WRITE) yield { records: [], metadata: chunks.splice(0, CHUNKS_PER_WRITE) };
+    const hasAllKeys = copiedPages === this.#copiedPages;
+    const entry = checkpointEntry({
+      ...checkpoint,
+      filter: hasAllKeys ? filter.extent : undefined,
+      summary: summary.extent,
+    });
+    this.#latest = checkpoint;
+    yield { records: [], metadata: [...chunks, entry, ...filter.deletions, ...summary.deletions] };
+  }
+
+  /** Writes the copied pages of the WAL entry at `position`. Every checkpoint that begins later includes them. */
+  flushCopied(pages: readonly CopiedPage[], position: number, done: Done): void {
+    this.flush(this.#copiedSlices(pages, position), done);
+  }
+
+  /** Replay cannot add these keys to the saved key filter, so the same write discards it until the next checkpoint. */
+  *#copiedSlices(pages: readonly CopiedPage[], position: number): Slices {
+    this.#copiedPages += pages.length;
+    const entries = [
+      checkpointEntry({ id: this.#latest.id, position: this.#latest.position }),
+      storedCopyEntry(position),
+    ];
+    yield withPages({ records: [], metadata: entries }, pages);
   }
 
   /** Writes these changes to the backing store, then calls `done`, possibly synchronously. */
@@ -145,10 +176,14 @@ export class Checkpoints {
   }
 }
 
-/** Yields the chunks in small batches. The final batch also holds `last`. */
-function* commitSlices(chunks: MetadataChange[], last: readonly MetadataChange[]): Slices {
-  while (chunks.length > CHUNKS_PER_WRITE) yield { records: [], metadata: chunks.splice(0, CHUNKS_PER_WRITE) };
-  yield { records: [], metadata: [...chunks, ...last] };
+/** Returns the batch with the contents of the pages as ordinary changes. */
+export function withPages(batch: StoreBatch, pages: readonly CopiedPage[]): StoreBatch {
+  return {
+    ...batch,
+    records: batch.records.concat(...pages.map(({ records }) => records)),
+    metadata: batch.metadata.concat(...pages.map(({ metadata }) => metadata)),
+    copied: undefined,
+  };
 }
 
 export const CHECKPOINT = 'checkpoint';

@@ -53,6 +53,8 @@ export class PendingChanges {
   /** The oldest set of unflushed records. It is the same object as `#newest` unless a checkpoint is running. */
   #oldest: Generation;
   #newest: Generation;
+  /** The removals that the latest checkpoint flushed. Recovery replays them until that checkpoint is complete. */
+  #flushedRemovals: ReadonlySet<string> = new Set();
   readonly #metadata = new Map(METADATA_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
   /**
    * Keys whose creation or deletion may not be flushed yet. They must be flushed before `Store.scan` can page through
@@ -80,6 +82,11 @@ export class PendingChanges {
   /** Returns the key's pending record, null if the record was removed, or undefined if no change is pending. */
   record(key: string): ReplicaRecord | null | undefined {
     return newestFrom(this.#oldest, key);
+  }
+
+  /** Whether a flush or a replay of the WAL could still remove the key's record from the backing store. */
+  mayRemove(key: string): boolean {
+    return this.#newest.removed.has(key) || this.#oldest.removed.has(key) || this.#flushedRemovals.has(key);
   }
 
   /**
@@ -121,6 +128,7 @@ export class PendingChanges {
     yield* this.#recordsOf(sortedFirst(large, records.keys()), Infinity);
     yield* this.#recordsOf(removed, Infinity);
     this.#oldest = this.#newest;
+    this.#flushedRemovals = removed;
     for (const space of METADATA_SPACES) yield* this.metadataOf(space);
   }
 

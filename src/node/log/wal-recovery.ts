@@ -12,6 +12,7 @@ import type { RecordCodec } from '../../ports/codecs.js';
 import type { FrameReplay, Store } from '../../ports/store.js';
 import { readBatch, type LoggedBatch } from './batch-codec.js';
 import { checkpointFrom, checkpointEntry, FLUSHED, flushedFrom, type StoredCheckpoint } from './checkpoints.js';
+import { checkCopies } from './copy-positions.js';
 import { loadDerivedState } from './derived-state.js';
 import { WalStore, type WalStoreDeps } from './wal-store.js';
 import { PendingChanges } from './pending-changes.js';
@@ -85,10 +86,17 @@ function recover(
         if (refusal !== null) return done(refusal);
         loadDerivedState(options, checkpoint, batches, isStoreAhead, (derived) => {
           const retries = new StoreRetries(options.clock, options.log);
-          done(derived instanceof Error ? derived : new WalStore({ ...options, ...derived, log, pending, retries }));
+          done(
+            derived instanceof Error
+              ? derived
+              : new WalStore({ ...options, ...derived, log, checkpoint, pending, retries }),
+          );
         });
       };
-      confirm(isStoreAhead ? 'truncated' : hasSegments ? log.end : 'torn', confirmed, unreplayed);
+      checkCopies(store, batches, (loss) => {
+        if (loss === null) confirm(isStoreAhead ? 'truncated' : hasSegments ? log.end : 'torn', confirmed, unreplayed);
+        else done(loss);
+      });
     });
   });
 }

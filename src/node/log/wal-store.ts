@@ -13,6 +13,7 @@ import { TransientFailure } from '../../core/transient-failure.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import type {
+  CopiedPage,
   Done,
   Expiry,
   HeaderEntry,
@@ -28,17 +29,19 @@ import type {
   SummaryStore,
 } from '../../ports/store.js';
 import { writeBatch } from './batch-codec.js';
-import { Checkpoints } from './checkpoints.js';
+import { Checkpoints, withPages } from './checkpoints.js';
+import { expectedCopyEntry } from './copy-positions.js';
 import type { DerivedState } from './derived-state.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
 import { overlay } from './range-overlay.js';
 import type { StoreRetries } from './store-retries.js';
-import type { WriteAheadLog } from './write-ahead-log.js';
+import type { Checkpoint, WriteAheadLog } from './write-ahead-log.js';
 
 export interface WalStoreDeps extends DerivedState {
   /** The backing store. It must apply writes one at a time, in order. */
   readonly store: Store;
   readonly log: WriteAheadLog;
+  readonly checkpoint: Checkpoint;
   readonly pending: PendingChanges;
   readonly codec: RecordCodec;
   readonly clock: Clock;
@@ -77,6 +80,8 @@ export class WalStore implements LoggedStore {
   readonly #checkpoints: Checkpoints;
   readonly #waiting: Write[] = [];
   #isWriting = false;
+  /** The position of the last copied pages that the backing store has, until a WAL entry records it. */
+  #storedCopy: number | undefined;
   #probeTimer: Timer | undefined;
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
@@ -240,20 +245,51 @@ export class WalStore implements LoggedStore {
 
   #writeNext(): void {
     if (this.#isWriting || (this.#failure === undefined && !this.#deps.log.hasCapacity)) return;
-    const next = this.#waiting.shift();
-    if (next === undefined) return;
+    if (this.#waiting.length === 0) return;
+    const next = this.#orderedAfterRemovals(this.#waiting.shift()!);
     this.#isWriting = true;
-    this.#append(next.batch, (error) => {
+    this.#append(this.#entryOf(next.batch), (error) => {
       this.#isWriting = false;
       if (error === null) {
         this.#deps.pending.add(next.batch);
         this.#updateSummary(next.batch);
         this.#deps.took?.(next.batch);
+        if (next.batch.copied !== undefined) this.#storeCopied(next.batch.copied);
         this.#checkpoints.changed();
       }
       next.done(error);
       this.#writeNext();
       this.#onEnd?.();
+    });
+  }
+
+  /** Logs the copied pages like any other change if the removal of one of their keys could otherwise follow them. */
+  #orderedAfterRemovals(write: Write): Write {
+    const { copied } = write.batch;
+    if (!copied?.some(({ records }) => records.some(({ key }) => this.#deps.pending.mayRemove(key)))) return write;
+    const done: Written = (error) => {
+      write.done(error);
+      if (error === null) for (const page of copied) page.done(null);
+    };
+    return { batch: withPages(write.batch, copied), done };
+  }
+
+  /** A crash may lose copied pages. Their entry therefore has no summary delta, which makes recovery rebuild the summary. */
+  #entryOf(batch: StoreBatch): StoreBatch {
+    const stored = this.#storedCopy;
+    this.#storedCopy = undefined;
+    const entry = batch.copied === undefined ? batch : { ...batch, summary: undefined };
+    return stored === undefined ? entry : { ...entry, metadata: [...entry.metadata, expectedCopyEntry(stored)] };
+  }
+
+  #storeCopied(pages: readonly CopiedPage[]): void {
+    const { position } = this;
+    this.#checkpoints.flushCopied(pages, position, (error) => {
+      if (error === null) this.#storedCopy = position;
+      for (const page of pages) {
+        if (error === null) this.#deps.took?.(page);
+        page.done(error);
+      }
     });
   }
 

@@ -13,6 +13,7 @@ import {
   mergeForCopy,
   mergeForLearner,
   transferBytes,
+  type StreamedRecord,
   type TransferredRecord,
 } from '../../core/register/replica-catch-up.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
@@ -202,7 +203,7 @@ export class Learner {
       const others = groups.filter((group) => !stream.groups.includes(group));
       stream.run(
         peer,
-        (record, stored) => this.#store(task, record.key, record, this.#copyRule(task, record.key), stored),
+        (page, stored) => this.#storePage(task, page, stored),
         (isComplete) => (isComplete ? this.#streamMissing(task, others, done) : done(false)),
       );
     };
@@ -222,11 +223,25 @@ export class Learner {
    * The floor and the promises apply wherever this node may be a voter: once the epoch has changed, and outside the
    * task's ranges. A peer in another epoch can send such keys, because it assigns other keys to the same replica sets.
    */
-  #copyRule({ isSelected }: SyncTask, key: string): MergeRule {
-    return (before, record, floor) => {
-      const isLearner = this.#deps.epoch() === this.#taskEpoch && isSelected(this.#deps.ring.arcOf(key));
-      return (isLearner ? mergeForCopy : mergeForCatchUp)(before, record, floor);
-    };
+  #isLearnerOf({ isSelected }: SyncTask, key: string): boolean {
+    return this.#deps.epoch() === this.#taskEpoch && isSelected(this.#deps.ring.arcOf(key));
+  }
+
+  #copyRule(task: SyncTask, key: string): MergeRule {
+    return (before, record, floor) =>
+      (this.#isLearnerOf(task, key) ? mergeForCopy : mergeForCatchUp)(before, record, floor);
+  }
+
+  #storePage(task: SyncTask, page: readonly StreamedRecord[], done: () => void): void {
+    const { replica, space } = this.#deps.context;
+    const mayCreate = (key: string): boolean => this.#isLearnerOf(task, key) && !space.isFull;
+    const merge = (record: StreamedRecord, merged: () => void): void =>
+      this.#store(task, record.key, record, this.#copyRule(task, record.key), merged);
+    replica.bulk.write(page, mayCreate, (others) => {
+      this.learnt += page.length - others.length;
+      this.#bytes += stateBytesOf(page) - stateBytesOf(others);
+      forEachLimited(others, Infinity, merge, done);
+    });
   }
 
   /** `done` receives false if the disk has no space for the record. */
@@ -362,4 +377,8 @@ export class Learner {
       );
     });
   }
+}
+
+function stateBytesOf(records: readonly TransferredRecord[]): number {
+  return records.reduce((sum, { state }) => sum + (state?.size ?? 0), 0);
 }

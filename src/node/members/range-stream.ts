@@ -20,11 +20,13 @@ interface RangeStreamDeps {
 }
 
 type Page = Extract<RepairReply, { readonly kind: 'records' }>;
-/** Stores a record, and calls back once it is durable. */
-type StoreRecord = (record: StreamedRecord, done: () => void) => void;
+/** Stores the records, and calls back once they are durable. */
+type StorePage = (records: readonly StreamedRecord[], done: () => void) => void;
 
 /** Pages start small and at most double, because the speed of the link and the size of the records are unknown. */
 const FIRST_PAGE = { limit: 2, bytesMax: 16 * 1024 };
+/** The pages that are being fetched or stored at one time. */
+const PAGES_IN_FLIGHT_MAX = 3;
 /** The tree nodes whose leaves are sampled to estimate how much of a range differs. */
 const SAMPLED_NODES = Array.from({ length: 16 }, (_, node) => node);
 /** A range is streamed if more than this fraction of the peer's sampled leaves differs. */
@@ -95,25 +97,28 @@ export class RangeStream {
     return ((this.deps.context.clock.monotonicMs() - this.#beganMs) * (1 - progress)) / progress;
   }
 
-  /** Starts or resumes the copy. One page is stored while the next is fetched, so at most two are in memory. */
-  run(peer: string, store: StoreRecord, done: (isComplete: boolean) => void): void {
+  /** Starts or resumes the copy. Earlier pages are stored while the next one is fetched. */
+  run(peer: string, store: StorePage, done: (isComplete: boolean) => void): void {
     this.#size = FIRST_PAGE;
-    const step = (records: readonly StreamedRecord[]): void => {
-      let fetched: Page | undefined;
-      let running = 2;
-      const ended = (): void => {
-        running -= 1;
-        if (running > 0) return;
-        if (fetched === undefined) done(this.#after === null);
-        else step(fetched.records);
-      };
+    let [storing, isFetching, hasEnded] = [0, false, false];
+    const advance = (): void => {
+      if (hasEnded && storing === 0) return done(this.#after === null);
+      if (hasEnded || isFetching || storing === PAGES_IN_FLIGHT_MAX) return;
+      isFetching = true;
       this.#fetch(peer, (page) => {
-        fetched = page;
-        ended();
+        isFetching = false;
+        if (page === undefined) hasEnded = true;
+        else storing += 1;
+        advance();
+        // Let the next request leave first, so that the source works in the meantime.
+        if (page !== undefined) this.deps.context.clock.defer(() => store(page.records, stored));
       });
-      forEachLimited(records, Infinity, store, ended);
     };
-    step([]);
+    const stored = (): void => {
+      storing -= 1;
+      advance();
+    };
+    advance();
   }
 
   #fetch(peer: string, done: (page: Page | undefined) => void): void {

@@ -11,7 +11,7 @@ import { RecentChanges } from '../../core/repair/recent-changes.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import { groupAfter, keeps, type Ring } from '../../core/ring.js';
 import { emptyRecord, type ReplicaRecord } from '../../core/register/register.js';
-import { compareKeys } from '../../core/scan/key-range.js';
+import { compareKeys, restAfter, type KeyRange } from '../../core/scan/key-range.js';
 import { AheadKeys } from '../../core/repair/ahead-keys.js';
 import { SummaryCodec, UNKNOWN_DELTA, type SummaryCounts } from '../../core/repair/record-summary.js';
 import type { Timer } from '../../ports/clock.js';
@@ -33,6 +33,7 @@ interface MerkleIndexDeps extends LeafIndexDeps {
 /** Records per page of a scan. Client requests are served between pages. */
 const SCAN_PAGE = 2_048;
 const CLEANUP_PAGE = 512;
+const ALL_KEYS: KeyRange = { from: '', to: '', reverse: false };
 const AHEAD_PAGE = 10_000;
 /** Cleanup after a rebalance is not urgent, so it pauses for this multiple of the time that each page took. */
 const CLEANUP_PAUSE_FACTOR = 9;
@@ -85,7 +86,7 @@ export class MerkleIndex {
     this.forest.setArcs(ring.arcs);
     this.#codec = new SummaryCodec(this.forest, ring);
     const saved = this.#codec.restore(store.summary?.takeRecovered() ?? []);
-    if (saved === undefined) return this.#scan(this.forest, '');
+    if (saved === undefined) return this.#scan(this.forest, ALL_KEYS);
     for (const key of saved.ahead) this.#ahead.scanned(key);
     this.#ahead.scanEnded();
     this.forest.scanEnded();
@@ -154,7 +155,7 @@ export class MerkleIndex {
     this.keys = new KeyCounter();
     forest.setArcs(ring.arcs);
     // Wait until earlier changes are in the store. Later changes update the new trees directly.
-    context.replica.whenWritten(() => this.#scan(forest, ''));
+    context.replica.bulk.whenStored(() => this.#scan(forest, ALL_KEYS));
   }
 
   stop(): void {
@@ -231,28 +232,28 @@ export class MerkleIndex {
     forEachLimited(keys, Infinity, read, done);
   }
 
-  #scan(forest: MerkleForest, after: string): void {
+  #scan(forest: MerkleForest, range: KeyRange): void {
     const { store, ring, context } = this.#deps;
-    if (after === '') this.#index.size = 0;
-    store.scan(after, SCAN_PAGE, (error, { entries, more }) => {
+    if (range === ALL_KEYS) this.#index.size = 0;
+    store.headers(range, { limit: SCAN_PAGE }, (error, { entries, through }) => {
       if (this.#stopped || forest !== this.forest) return;
       if (error !== null) return this.#deps.onFatal(error);
-      for (const { key, record } of entries) {
-        forest.scanned(key, ring.arcOf(key), record.accepted);
-        if (isAhead(record)) this.#ahead.scanned(key);
-        this.keys.scanned(key, record.state?.hasValue === true);
+      for (const { key, header } of entries) {
+        forest.scanned(key, ring.arcOf(key), header.accepted);
+        if (isAhead(header)) this.#ahead.scanned(key);
+        this.keys.scanned(key, header.state?.hasValue === true);
         this.#hasForeign ||= this.#isForeign(key) || !this.#keeps(key);
       }
       this.#scanned += entries.length;
       this.#index.size += entries.length;
-      if (!more) {
+      if (through === null) {
         forest.scanEnded();
         this.keys.scanEnded();
         this.#ahead.scanEnded();
         this.#save();
         return this.#maybeDrop();
       }
-      context.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, entries.at(-1)!.key)));
+      context.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, restAfter(range, through))));
     });
   }
 
@@ -267,26 +268,35 @@ export class MerkleIndex {
 
   #maybeDrop(): void {
     this.#dropping?.cancel();
+    const version = this.#foreignVersion;
     if (this.#mayDrop && this.forest.isComplete && !this.#deps.ring.isMoving)
-      this.#dropForeign('', this.#foreignVersion);
+      this.#deps.context.replica.bulk.whenStored(() => this.#dropForeign(ALL_KEYS, version));
   }
 
   /** Deletes the keys that a completed rebalance has moved to other nodes (docs/protocol.md rule 18e). */
-  #dropForeign(after: string, version: number): void {
+  #dropForeign(range: KeyRange, version: number): void {
     const { store, context } = this.#deps;
     if (!this.#hasForeign || this.#stopped) return;
     const beganMs = context.clock.monotonicMs();
-    store.scan(after, CLEANUP_PAGE, (error, { entries, more }) => {
+    store.headers(range, { limit: CLEANUP_PAGE }, (error, { entries, through }) => {
       if (this.#stopped || error !== null) return;
-      const foreign = entries.filter(({ key }) => this.#isForeign(key));
-      const drop = ({ key }: { readonly key: string }, done: () => void): void =>
-        context.replica.learn('drop', key, (_, floor) => emptyRecord(floor), done);
-      forEachLimited(foreign, Infinity, drop, () => {
-        if (!more) return void (this.#hasForeign &&= version !== this.#foreignVersion);
-        const restMs = CLEANUP_PAUSE_FACTOR * (context.clock.monotonicMs() - beganMs);
-        this.#dropping = context.clock.setTimer(restMs, () => this.#dropForeign(entries.at(-1)!.key, version));
-      });
+      this.#drop(
+        entries.map(({ key }) => key),
+        () => {
+          if (through === null) return void (this.#hasForeign &&= version !== this.#foreignVersion);
+          const restMs = CLEANUP_PAUSE_FACTOR * (context.clock.monotonicMs() - beganMs);
+          this.#dropping = context.clock.setTimer(restMs, () => this.#dropForeign(restAfter(range, through), version));
+        },
+      );
     });
+  }
+
+  #drop(keys: readonly string[], done: () => void): void {
+    const { replica } = this.#deps.context;
+    const isForeign = (key: string): boolean => this.#isForeign(key);
+    const drop = (key: string, dropped: () => void): void =>
+      replica.learn('drop', key, (record, floor) => (isForeign(key) ? emptyRecord(floor) : record), dropped);
+    replica.bulk.drop(keys.filter(isForeign), isForeign, (others) => forEachLimited(others, Infinity, drop, done));
   }
 }
 

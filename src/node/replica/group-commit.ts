@@ -7,10 +7,12 @@ import { violated } from '../../core/invariants.js';
 import { buildsOn, compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type {
+  CopiedPage,
   LoggedStore,
   MetadataChange,
   StoreBatch,
   StoreChange,
+  StoreEntry,
   StoreFrame,
   SummaryChange,
 } from '../../ports/store.js';
@@ -71,6 +73,7 @@ export class GroupCommit {
   /** Encoded batches of replicated writes to log in the next commit. `#framed` counts the records that they changed. */
   #frames: StoreFrame[] = [];
   #framed = 0;
+  #copied: CopiedPage[] | undefined;
   #closing: (() => void)[] = [];
   #waiting: (() => void)[] = [];
   #writing = false;
@@ -106,6 +109,25 @@ export class GroupCommit {
     this.#frames.push(frame);
   }
 
+  /**
+   * Queues a page of a bulk copy, which bypasses the cache and does not delay its commit. The index entries that `report`
+   * adds are written with the page. Only `done` tells when the page is durable.
+   */
+  addCopied(records: readonly StoreEntry[], report: () => void, done: () => void): void {
+    const first = this.#metadata.length;
+    report();
+    const metadata: MetadataChange[] = [];
+    for (const entry of this.#metadata.splice(first)) (entry.space === 'place' ? metadata : this.#metadata).push(entry);
+    const stored = (error: Error | null): void => {
+      if (error !== null) return this.#fail(error);
+      for (const { key } of records) this.options.created.add(key);
+      this.options.onDurable?.({ records, metadata });
+      done();
+    };
+    (this.#copied ??= []).push({ records, metadata, done: stored });
+    this.#arm();
+  }
+
   /** Calls `run` just before the next commit is written. */
   beforeWrite(run: () => void): void {
     this.#closing.push(run);
@@ -138,7 +160,7 @@ export class GroupCommit {
   }
 
   get #hasChanges(): boolean {
-    return this.#entries.size + this.#framed + this.#metadata.length > 0;
+    return this.#entries.size + this.#framed + this.#metadata.length > 0 || this.#copied !== undefined;
   }
 
   /** Callbacks waiting for the commit in flight. */
@@ -169,6 +191,7 @@ export class GroupCommit {
       frames: this.#frames,
       records: this.#takeRecords(),
       metadata: this.#metadata,
+      copied: this.#copied,
       summary: this.options.summarize?.(),
     };
     const piggyback = this.options.piggyback();
@@ -176,6 +199,7 @@ export class GroupCommit {
     this.#number += 1;
     this.#frames = [];
     this.#framed = 0;
+    this.#copied = undefined;
     this.#metadata = [];
     this.#written = this.#waiting;
     this.#waiting = [];

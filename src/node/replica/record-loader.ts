@@ -92,6 +92,19 @@ export class RecordLoader {
       });
   }
 
+  /** Makes all loads of a key wait until {@link unlock}. Returns false instead if the key is cached or in use. */
+  lock(key: string): boolean {
+    if (this.#loading.has(key) || this.#cache.get(key, 'lent') !== undefined) return false;
+    this.#loading.set(key, []);
+    return true;
+  }
+
+  unlock(key: string): void {
+    const waiting = this.#loading.get(key)!;
+    this.#loading.delete(key);
+    for (const use of waiting) this.load(key, use);
+  }
+
   #readBatch(): void {
     const keys = this.#toLoad.splice(0, LOAD_BATCH_MAX - this.#beingRead);
     if (keys.length === 0) return;

@@ -39,6 +39,7 @@ import { factsOf, floorViolation, recordViolation, type ChangeCause } from '../.
 import type { GetRequest } from '../../core/request.js';
 import type { MetadataChange, StoreBatch } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
+import { BulkWriter } from './bulk-writer.js';
 import { CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
 import { AcceptorContext } from './acceptor-context.js';
@@ -68,6 +69,7 @@ export class Replica {
    */
   readonly ownerPath: OwnerPath;
   readonly ranges: RangeLoader;
+  readonly bulk: BulkWriter;
   readonly created: CreatedKeys;
   readonly #context: ReplicaContext;
 
@@ -100,6 +102,14 @@ export class Replica {
       commit: this.#commit,
       assertVote: (key, before, after) => this.#assertChange('vote', key, before, after),
       ownerWriteApplied,
+    });
+    this.bulk = new BulkWriter({
+      ...options,
+      node: options.self.node,
+      loader: this.#registers,
+      commit: this.#commit,
+      floor: () => this.#floor,
+      watcher: () => this.#watcher,
     });
     this.#context = new AcceptorContext(options.clock, () => this.#floor);
   }

@@ -5,6 +5,7 @@ import type { Micros } from '../../../src/core/register/ballot.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { isInRange } from '../../core/scan/in-range.js';
 import type { KeyRange } from '../../../src/core/scan/key-range.js';
+import { withPages } from '../../../src/node/log/checkpoints.js';
 import type {
   Done,
   Expiry,
@@ -55,7 +56,12 @@ export class MemoryStore implements LoggedStore {
     );
   }
 
-  write({ records, metadata }: StoreBatch, done: (error: Error | null) => void): void {
+  write(batch: StoreBatch, written: (error: Error | null) => void): void {
+    const { records, metadata } = withPages(batch, batch.copied ?? []);
+    const done = (error: Error | null): void => {
+      written(error);
+      if (error === null) for (const page of batch.copied ?? []) page.done(null);
+    };
     const packed = attempt(() =>
       records.map(({ key, record }) => [key, record === null ? null : new Uint8Array(encodeRecord(record))] as const),
     );

@@ -14,6 +14,7 @@ import { hasComputedWrite } from '../../../src/core/register/operation.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { readBatch, type LoggedBatch } from '../../../src/node/log/batch-codec.js';
+import { STORED_COPY } from '../../../src/node/log/copy-positions.js';
 import { openWalStore, type WalStoreOptions } from '../../../src/node/log/wal-recovery.js';
 import {
   floorEntry,
@@ -28,6 +29,7 @@ import type {
   MetadataChange,
   LoggedStore,
   MetadataSpace,
+  StoreBatch,
   StoreChange,
 } from '../../../src/ports/store.js';
 import type { Observer } from '../checkers/observer.js';
@@ -94,7 +96,7 @@ export class SimDisk {
     private readonly segmentBytes: number,
     private readonly observer: Observer,
   ) {
-    this.#records = new SimRecords(scheduler, random, speed);
+    this.#records = new SimRecords(scheduler, random, speed, (batch) => this.#syncCopied(batch));
   }
 
   /** The persisted ballot floor: the ballot that any new record on this node must exceed (F in docs/protocol.md). */
@@ -237,6 +239,15 @@ export class SimDisk {
     if (metadata.some(isFloor))
       this.#floor = decodeMetadata(this.metadata('meta', METADATA_ENTRIES_MAX), 'PC/EC').floor;
     this.#keep(records, before);
+  }
+
+  /** The pages of a bulk copy are the only changes that become durable without the WAL. */
+  #syncCopied({ records, metadata }: StoreBatch): void {
+    if (!metadata.some(({ space, name }) => space === 'log' && name === STORED_COPY)) return;
+    for (const { key } of records)
+      if (this.#synced.has(key)) throw new Violation('a copied page replaces no record', `${this.node} ${key}`);
+    this.#metadata.change(metadata);
+    this.#keep(records, this.#floor);
   }
 
   /** A node logs a damaged record only to change its promise or `maxOpTime`, so the checkers can keep the true state. */

@@ -33,6 +33,7 @@ export class SimRecords {
     private readonly scheduler: Scheduler,
     private readonly random: Prng,
     private readonly speed: DiskSpeed,
+    private readonly onWritten?: (batch: StoreBatch) => void,
   ) {}
 
   /** Simulates a process crash: the in-flight batch is applied completely or not at all. */
@@ -122,6 +123,7 @@ export class SimRecords {
   }
 
   #write({ records, metadata }: StoreBatch): void {
+    this.onWritten?.({ records, metadata });
     this.#metadata.change(metadata);
     for (const { key, record } of records) {
       if (record === null) {
