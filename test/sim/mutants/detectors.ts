@@ -73,6 +73,8 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a log replayed in the wrong order': 'log ahead of its store',
   'a WAL segment reused before its records are in the store': 'log ahead of its store',
   'a key filter saved without its newest keys': 'saved indexes',
+  'a saved key filter kept after a copied page': 'crash after a copy',
+  'a summary delta logged before its copied page is stored': 'crash during a copy',
   'a summary restored without the deltas in the log': 'saved indexes',
   'a digest accepted without comparing it': 'stale page',
   'a range read that asks no peer': 'stale page',

@@ -27,6 +27,18 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     by: ';',
   },
   {
+    name: 'a saved key filter kept after a copied page',
+    file: 'node/log/checkpoints',
+    find: 'checkpointEntry({ id: this.#latest.id, position: this.#latest.position }),',
+    by: '',
+  },
+  {
+    name: 'a summary delta logged before its copied page is stored',
+    file: 'node/log/wal-store',
+    find: '{ ...batch, summary: undefined }',
+    by: 'batch',
+  },
+  {
     name: 'a summary restored without the deltas in the log',
     file: 'node/log/derived-state',
     find: '[...saved, ...deltas]',

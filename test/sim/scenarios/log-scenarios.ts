@@ -20,6 +20,41 @@ export const LOG_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'crash after a copy',
+    title: 'a node finds the records of a bulk copy after a crash, although its WAL lacks them',
+    text: `
+      nodes 4
+      a: put x 1 at ALL via n1              => ok linearizable
+      run 11s                               # n4 saves its key filter
+      m: remove n3 via n1                   => taken on
+      run 2s
+      crash n4
+      start n4
+      run 2s
+      r: get x at ALL via n4                => 1 linearizable
+    `,
+  },
+  {
+    name: 'crash during a copy',
+    title: 'a copied record that never reached the store is copied again',
+    text: `
+      nodes 4
+      a: put x 1 at ALL via n1              => ok linearizable
+      cut repair:n4>n1 repair:n4>n2 repair:n4>n3
+      m: remove n3 via n1                   => taken on
+      run 22s                               # n4 saves its summary for the new layout
+      stuck-store n4
+      heal
+      run 6s
+      crash n4
+      working-store n4
+      start n4
+      run 9s
+      members                               => n1 voting, n2 voting, n4 voting
+      r: get x at ALL via n4                => 1 linearizable
+    `,
+  },
+  {
     name: 'saved indexes',
     title: 'the key filter and the Merkle trees cover the keys written before and after the last checkpoint',
     text: `
