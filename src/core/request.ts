@@ -170,6 +170,8 @@ export interface MutateReply {
   readonly existed: boolean | null;
   /** The result of an increment. */
   readonly counter?: CounterResult | undefined;
+  /** Set if the chosen state retains this outcome (rule 20j). It is not sent to other processes. */
+  readonly isRetained?: true;
   /** The sums of a transaction's increments, in key order. A replay has none. */
   readonly sums?: readonly number[] | undefined;
   readonly receipt: ReceiptShape;
@@ -201,6 +203,8 @@ export interface ErrorReply {
    * 20g). Only for a node's requests to itself.
    */
   readonly renewAbove?: Micros | undefined;
+  /** For CONDITION_FAILED, as in {@link MutateReply}. */
+  readonly isRetained?: true;
   /** For CONDITION_FAILED, the current version. For LEVEL_NOT_MET, the version that was written. */
   readonly version?: Version | undefined;
   /** CONDITION_FAILED: whether the key has a value. */

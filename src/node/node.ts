@@ -317,7 +317,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#membership.rebalancer.stop();
     this.#background.stop();
     this.live.stop();
-    this.#router.reservations.clear();
+    this.#router.stop();
   }
 
   get #acceptsRequests(): boolean {

@@ -55,6 +55,12 @@ export class RequestRouter {
       this.#routeWithSpace(pending);
   }
 
+  /** Starts the work that is waiting, so that a shutdown can finish it. */
+  stop(): void {
+    this.reservations.clear();
+    this.#idempotentWrites.stop();
+  }
+
   #routeWithSpace(admitted: PendingRequest): void {
     const isRead = admitted.request.kind === 'get';
     const pending = isRead ? admitted : this.#writes.allowForDistance(admitted as PendingRequest<MutateRequest>);

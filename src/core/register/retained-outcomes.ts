@@ -34,6 +34,8 @@ export interface RetainedOutcome extends WindowEntry, Retention {
   readonly counter: CounterResult | undefined;
 }
 
+type OperationId = Pick<Ballot, 'time' | 'incarnation'>;
+
 /** Beyond this size, the oldest entries are evicted. */
 export const RETAINED_BYTES_MAX = 256 * 1024;
 
@@ -88,12 +90,21 @@ export class RetainedOutcomes {
     return at === bytes.length;
   }
 
-  find({ time, incarnation }: Pick<Ballot, 'time' | 'incarnation'>): RetainedOutcome | undefined {
+  has(id: OperationId): boolean {
+    return this.offsetOf(id) >= 0;
+  }
+
+  find(id: OperationId): RetainedOutcome | undefined {
+    const at = this.offsetOf(id);
+    return at < 0 ? undefined : entryAt(this.bytes, at);
+  }
+
+  private offsetOf({ time, incarnation }: OperationId): number {
     const { bytes } = this;
     for (let at = 0; at < bytes.length; at = nextEntry(bytes, at))
       if (readUint64(bytes, at) === time && isIncarnationAt(bytes, at + INCARNATION_AT, packedIncarnation(incarnation)))
-        return entryAt(bytes, at);
-    return undefined;
+        return at;
+    return -1;
   }
 
   entries(): RetainedOutcome[] {

@@ -59,8 +59,11 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
       const others = replicas.filter((replica) => replica !== self.node);
       this.#inspectAll(key, others, (found) => {
         const accepted = collectable([own, ...found], replicas.length, before);
-        if (accepted === undefined) done(false);
-        else this.#removeAll(key, others, accepted, before, done);
+        if (accepted === undefined) return done(false);
+        context.retention.storeAll(key, accepted, record.state, (isStored) => {
+          if (isStored && !this.isStopped && ring.isAt(key, replicas)) this.#removeAll(key, others, accepted, before, done);
+          else done(false);
+        });
       });
     });
   }

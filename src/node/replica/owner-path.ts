@@ -180,6 +180,9 @@ export class OwnerPath {
     const { key, parent, operation } = message;
     if (!sameBallot(entry.record.accepted, parent)) return undefined;
     if (isDamaged(entry.record)) return undefined;
+    // The owner may reply as soon as a majority has accepted, so each of them must retain the outcome (rule 20j).
+    if (operation.retention !== undefined && message.dropped !== undefined && entry.record.state?.retained === null)
+      return undefined;
     const ownerWriteApplied = applyOwnerWrite(entry.record, operation, context, message.dropped);
     if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
       return undefined;

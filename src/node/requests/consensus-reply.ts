@@ -1,13 +1,15 @@
 /** Builds the reply and receipt for a write that went through consensus. */
 import type { Ballot } from '../../core/register/ballot.js';
-import { countBits, replicasIn, requiredReplicas } from '../../core/level.js';
+import { countBits, majority, replicasIn, requiredReplicas } from '../../core/level.js';
 import type { Decided } from '../../core/register/mutation.js';
 import type { Guarantee, ReceiptShape } from '../../core/receipt.js';
-import { withCounter, type MutateReply, type MutateRequest } from '../../core/request.js';
+import { withCounter, type MutateReply, type MutateRequest, type Reply } from '../../core/request.js';
 import type { PendingRequest } from './pending-request.js';
-import type { Found, Shortfall } from '../../core/refusals.js';
+import { conditionFailed, type Found, type Shortfall } from '../../core/refusals.js';
 import { serverMicros, unreachableOf, type CoordinatorContext } from './coordinator-context.js';
 import { readsState } from '../../core/register/operation.js';
+import type { State } from '../../core/register/state.js';
+import type { RecordedOutcome } from '../../core/idempotency-record.js';
 
 /** Replication status of a committed write. Replica sets are bitmasks in ring order. */
 interface Holders {
@@ -45,14 +47,37 @@ export function receiptOf(
 /** Builds the result of a write: the version that it created or, if its condition failed, the version it found. */
 export function writeResult(
   { clock }: CoordinatorContext,
-  { startedMs }: PendingRequest,
-  { version, existed, counter }: Decided,
-  accepted: Ballot,
+  { startedMs, request: { operation } }: PendingRequest<MutateRequest>,
+  { version, existed, counter, replayed }: Decided,
+  { ballot: accepted, state }: { readonly ballot: Ballot; readonly state: State },
   receipt: ReceiptShape,
 ): MutateReply & Found {
   const micros = serverMicros(clock, startedMs);
+  if (operation.retention !== undefined && !replayed && state.retained?.has(operation.id) === true)
+    return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros, isRetained: true }, counter);
   return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
 }
+
+/** Builds the reply to a repeated write from its idempotency record. */
+export function recordedReply(context: CoordinatorContext, pending: PendingRequest, { applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
+    const { replicas, startedMs } = pending;
+    pending.unreachable = unreachableOf(context, replicas);
+    const receipt = pending.receipt(context.shapes, {
+      guarantee,
+      answered: 0,
+      durableCopies: majority(replicas.length),
+      rounds: 1,
+      replayed: true,
+      decided: true,
+    });
+    const micros = serverMicros(context.clock, startedMs);
+    if (!applied)
+      return withCounter(
+        conditionFailed({ version, existed: existed === true, receipt, accepted, serverMicros: micros }),
+        counter,
+      );
+    return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
+  }
 
 /** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
 export function shortfallOf(

@@ -64,6 +64,8 @@ export interface CoordinatorContext {
     begin(opTime: Micros): Recording;
     /** Returns the retained outcomes that a state derived from `base` starts from. */
     carriedOver(key: string, base: State): RetainedOutcomes | null;
+    /** Stores a chosen state's outcomes in their records. `done` receives true if the key may forget them. */
+    storeAll(key: string, ballot: Ballot, state: State | null, done: (isDone: boolean) => void): void;
     /** Called when a majority has accepted a state from this node. */
     chosen(key: string, ballot: Ballot, state: State): void;
   };

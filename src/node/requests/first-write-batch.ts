@@ -145,7 +145,7 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
   }
 
   protected reply(row: FirstRow): Reply {
-    return writeResult(this.context, row.pending, row.outcome, row.message.ballot, this.receipt(row));
+    return writeResult(this.context, row.pending, row.outcome, row.message, this.receipt(row));
   }
 
   protected receiptOf({ pending, outcome, holding }: FirstRow): ReceiptShape {

@@ -4,20 +4,28 @@ import type { MutateRequest } from '../../core/request.js';
 import { TransientMap } from '../../core/transient-map.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from './coordinator-context.js';
-import { IdempotentWrite } from './idempotent-write.js';
+import { DeferredOutcomes } from './deferred-outcomes.js';
+import { IdempotentWrite, type IdempotentWriteDeps } from './idempotent-write.js';
 import type { PendingRequest } from './pending-request.js';
 
 export class IdempotentWriteQueue {
   /** The waiting duplicates of each attempt in flight. */
   readonly #waiting = new TransientMap<string, IdempotentWrite[]>();
+  readonly #deps: IdempotentWriteDeps;
 
   constructor(
     private readonly context: CoordinatorContext,
-    private readonly execute: Kv['execute'],
-  ) {}
+    execute: Kv['execute'],
+  ) {
+    this.#deps = { context, execute, deferred: new DeferredOutcomes(context), onEnd: this.#onEnd };
+  }
+
+  stop(): void {
+    this.#deps.deferred.stop();
+  }
 
   run(pending: PendingRequest<MutateRequest>, name: string): void {
-    const write = new IdempotentWrite(this.context, this.execute, pending, name, this.#onEnd);
+    const write = new IdempotentWrite(this.#deps, pending, name);
     const waiting = this.#waiting.get(name);
     if (waiting === undefined) {
       this.#waiting.set(name, []);
@@ -25,6 +33,7 @@ export class IdempotentWriteQueue {
     } else {
       waiting.push(write);
       write.wait();
+      this.#deps.deferred.flush();
     }
   }
 

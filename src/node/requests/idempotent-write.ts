@@ -12,22 +12,17 @@ import {
   type RecordedOutcome,
 } from '../../core/idempotency-record.js';
 import { outcomeToRecord, refusalAsUnknown } from '../../core/idempotency-outcome.js';
-import { majority } from '../../core/level.js';
 import { areOfDifferentUsers, isSameOperation } from '../../core/operation-user.js';
 import { isLookUp } from '../../core/register/operation.js';
-import { withCounter, type ErrorReply, type MutateRequest, type Reply } from '../../core/request.js';
+import type { ErrorReply, MutateRequest, Reply } from '../../core/request.js';
 import type { Kv } from '../../ports/kv.js';
 import { NO_VERSION } from '../../core/register/version.js';
 import { IdempotencyRegister, isConflict } from './idempotency-register.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
-import {
-  serverMicros,
-  unreachableOf,
-  type CoordinatorContext,
-  type Recording,
-  type Ticking,
-} from './coordinator-context.js';
+import { recordedReply } from './consensus-reply.js';
+import type { CoordinatorContext, Recording, Ticking } from './coordinator-context.js';
+import type { DeferredOutcomes } from './deferred-outcomes.js';
 
 /** How long after an operation's time its attempt is presumed to be in flight. */
 const IN_FLIGHT_MS = 1_000;
@@ -40,14 +35,21 @@ const POLL_MAX_MS = 100;
 /** A record that would list more attempts is marked as shared instead, which bounds its size. */
 const ATTEMPTS_MAX = 16;
 
+export interface IdempotentWriteDeps {
+  readonly context: CoordinatorContext;
+  /** Executes an internal request, forwarding it if necessary. */
+  readonly execute: Kv['execute'];
+  readonly deferred: DeferredOutcomes;
+  /** Receives the stored record, if it is known. */
+  readonly onEnd: (name: string, stored: IdempotencyRecord | undefined) => void;
+}
+
 export class IdempotentWrite implements Ticking {
   readonly #context: CoordinatorContext;
-  /** Executes an internal request, forwarding it if necessary. */
-  readonly #run: Kv['execute'];
+  readonly #deps: IdempotentWriteDeps;
   readonly #pending: PendingRequest<MutateRequest>;
   readonly #name: string;
   readonly #register: IdempotencyRegister;
-  readonly #onEnd: (name: string, stored: IdempotencyRecord | undefined) => void;
   /** This attempt's id in the record. */
   #attempt: string | undefined;
   /** Whether no other attempt could have applied the write when this one last registered. */
@@ -64,21 +66,16 @@ export class IdempotentWrite implements Ticking {
   #recording: Recording | undefined;
   /** The reply to send if the deadline passes while this attempt is queued or is storing its result. */
   #replyAtDeadline: Reply | undefined;
+  /** Whether the reply was sent before the outcome was stored (rule 20j). */
+  #isDeferred = false;
 
-  /** `onEnd` receives the stored record, if it is known. */
-  constructor(
-    context: CoordinatorContext,
-    execute: Kv['execute'],
-    pending: PendingRequest<MutateRequest>,
-    name: string,
-    onEnd: (name: string, stored: IdempotencyRecord | undefined) => void,
-  ) {
+  constructor(deps: IdempotentWriteDeps, pending: PendingRequest<MutateRequest>, name: string) {
+    const { context, execute } = deps;
     this.#context = context;
-    this.#run = execute;
+    this.#deps = deps;
     this.#pending = pending;
     this.#name = name;
     this.#register = new IdempotencyRegister(context, execute, name, pending.deadlineMs);
-    this.#onEnd = onEnd;
   }
 
   get isAnswered(): boolean {
@@ -237,13 +234,17 @@ export class IdempotentWrite implements Ticking {
     const retention = { idempotencyKey: this.#name, recorder: recording.recorder };
     const { mutation, fingerprint } = request.operation;
     const operation = { id: claim.operation, form: 'consensus', mutation, fingerprint, retention } as const;
-    this.#run({ ...request, operation, timeoutMs: this.#timeLeft() }, (reply) => {
+    this.#deps.deferred.flush();
+    this.#deps.execute({ ...request, operation, timeoutMs: this.#timeLeft() }, (reply) => {
       if (reply.kind === 'error' && (reply.error.code === 'TOO_OLD' || reply.renewAbove !== undefined)) {
         recording.end();
         return this.#onTooOld(claim, reply);
       }
       this.#recording = recording;
-      this.#record(claim, reply);
+      if (!this.#deps.deferred.allows(request, reply)) return this.#record(claim, reply);
+      this.#isDeferred = true;
+      this.#deps.deferred.add(() => this.#record(claim, reply));
+      this.#pending.answer(reply);
     });
   }
 
@@ -278,7 +279,7 @@ export class IdempotentWrite implements Ticking {
     else this.#report(reply, (claim) => ({ ...claim, attempts: otherAttempts(claim, this.#attempt) }));
   }
 
-  /** Changes the record, then replies. The reply is the same if the change fails. */
+  /** Changes the record, then replies if it has not yet. The reply is the same if the change fails. */
   #report(reply: Reply, change: (claim: IdempotencyRecord) => IdempotencyRecord): void {
     if (this.#timeLeft() < REPORT_TIMEOUT_MS) {
       this.#register.deadlineMs = this.#context.clock.monotonicMs() + REPORT_TIMEOUT_MS;
@@ -300,28 +301,13 @@ export class IdempotentWrite implements Ticking {
   #end(reply: Reply, stored?: IdempotencyRecord): void {
     this.#stopTicking();
     if (stored?.outcome != null) this.#recording?.end();
-    this.#onEnd(this.#name, stored);
+    if (this.#isDeferred) this.#deps.deferred.ended();
+    this.#deps.onEnd(this.#name, stored);
     this.#pending.answer(reply);
   }
 
-  #recorded({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
-    const { replicas, startedMs } = this.#pending;
-    this.#pending.unreachable = unreachableOf(this.#context, replicas);
-    const receipt = this.#pending.receipt(this.#context.shapes, {
-      guarantee,
-      answered: 0,
-      durableCopies: majority(replicas.length),
-      rounds: 1,
-      replayed: true,
-      decided: true,
-    });
-    const micros = serverMicros(this.#context.clock, startedMs);
-    if (!applied)
-      return withCounter(
-        refusals.conditionFailed({ version, existed: existed === true, receipt, accepted, serverMicros: micros }),
-        counter,
-      );
-    return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
+  #recorded(outcome: RecordedOutcome): Reply {
+    return recordedReply(this.#context, this.#pending, outcome);
   }
 
   /** Builds the error for an attempt that failed on the idempotency record, before it ran the write. */

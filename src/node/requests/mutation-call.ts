@@ -282,7 +282,7 @@ export class MutationCall implements QueuedCall, Ticking {
     acknowledged: number,
   ): refusals.Found {
     const receipt = receiptOf(this.#context, pending, outcome, { accepted, acknowledged, rounds, degraded });
-    return writeResult(this.#context, pending, outcome, chosen.ballot, receipt);
+    return writeResult(this.#context, pending, outcome, chosen, receipt);
   }
 }
 

@@ -60,6 +60,17 @@ export class OutcomeRecovery {
     for (let i = 0; i < CONCURRENCY; i += 1) clock.defer(recoverNext);
   }
 
+  /** Stores all of a chosen state's outcomes. `done` receives true if their records no longer need them. */
+  storeAll(key: string, ballot: Ballot, state: State | null, done: (isDone: boolean) => void): void {
+    const entries = state?.retained?.entries() ?? [];
+    const storeNext = (isDone: boolean): void => {
+      const entry = entries.pop();
+      if (entry === undefined || !isDone) done(isDone);
+      else this.context().clock.defer(() => this.#store(key, ballot, entry, storeNext));
+    };
+    storeNext(true);
+  }
+
   /** `done` receives true if the record has an outcome, has expired, or names another operation. */
   #store(key: string, accepted: Ballot, entry: RetainedOutcome, done: (isDone: boolean) => void): void {
     const context = this.context();

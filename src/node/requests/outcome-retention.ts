@@ -67,6 +67,10 @@ export class OutcomeRetention {
     return this.#isSupported ? retained.without(this.droppable(key, retained)) : null;
   }
 
+  storeAll(...args: Parameters<OutcomeRecovery['storeAll']>): void {
+    this.#recovery.storeAll(...args);
+  }
+
   chosen(key: string, ballot: Ballot, state: State): void {
     if (state.retained?.isEmpty === false) this.#recovery.consider(key, ballot, state);
   }

@@ -231,8 +231,9 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   }
 
   #decided({ pending, write }: OwnerRow, receipt: ReceiptShape): Reply {
-    this.context.retention.chosen(pending.key, write.record.accepted, write.record.state);
-    const found = writeResult(this.context, pending, write.outcome, write.record.accepted, receipt);
+    const { accepted: ballot, state } = write.record;
+    this.context.retention.chosen(pending.key, ballot, state);
+    const found = writeResult(this.context, pending, write.outcome, { ballot, state }, receipt);
     return write.outcome.kind === 'applied' ? found : refusals.conditionFailed(found);
   }
 

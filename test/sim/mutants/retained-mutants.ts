@@ -1,4 +1,4 @@
-/** Planted bugs in retained outcomes (docs/protocol.md rules 20f to 20i), each with the check that catches it. */
+/** Planted bugs in retained outcomes (docs/protocol.md rules 20f to 20j), each with the check that catches it. */
 import type { Mutant } from './mutant.js';
 
 export const RETAINED_MUTANTS: readonly (Mutant & { readonly scenario: string })[] = [
@@ -58,4 +58,39 @@ export const RETAINED_MUTANTS: readonly (Mutant & { readonly scenario: string })
     find: 'applyOwnerWrite(record, operation, context, dropped)',
     by: 'applyOwnerWrite(record, operation, context)',
   },
+{
+name: "an early reply under a policy with LWW writes",
+scenario: "a reply waits for the record under a policy with LWW writes",
+file: "node/requests/deferred-outcomes",
+find: "shapes.ordersByTime ||",
+by: "",
+},
+{
+name: "an early reply while a member is older",
+scenario: "a reply waits for the record while a member is older",
+file: "node/requests/deferred-outcomes",
+find: "links.supports(id, 'retainedOutcomes')",
+by: "true",
+},
+{
+name: "an early reply to a look-up",
+scenario: "a look-up that prevents a write waits for the record",
+file: "node/requests/deferred-outcomes",
+find: "isLookUp(request.operation.mutation)",
+by: "false",
+},
+{
+name: "an early reply's outcome purged with its tombstone",
+scenario: "an early reply is repeated after its tombstone is purged",
+file: "node/repair/tombstone-collector",
+find: "accepted, record.state,",
+by: "accepted, null,",
+},
+{
+name: "a vote for an early reply without the outcome",
+scenario: "a replica that missed the retained outcomes gets them before it votes for an early reply",
+file: "node/replica/owner-path",
+find: "operation.retention !== undefined &&",
+by: "false &&",
+},
 ];

@@ -1,5 +1,6 @@
 /** Starts writes with idempotency keys one after another, so that a single fault interrupts one at every stage. */
 import assert from 'node:assert/strict';
+import type { Policy } from '../../../src/core/policy.js';
 import { makeOperation, type Form, type Mutation } from '../../../src/core/register/operation.js';
 import { sameVersion, type Version } from '../../../src/core/register/version.js';
 import type { Reply, Request } from '../../../src/core/request.js';
@@ -16,6 +17,12 @@ const STEP_MS = 1;
 /** More than a window holds. */
 const FLOOD = 36;
 const TIMEOUT_MS = 20_000;
+
+interface Options {
+  readonly count?: number;
+  readonly policy?: Policy;
+  readonly graceMs?: number;
+}
 
 export interface Write {
   /** Each write has its own key, whose primary is n1. The key is also the idempotency key. */
@@ -35,13 +42,14 @@ export class InterruptedWrites {
   readonly writes: Write[] = [];
 
   /** Stores 5 in every key. `mutationOf` receives that value's version. */
-  constructor(mutationOf: (version: Version) => Mutation) {
-    const plan = planOfScenario('PC/EC', NODES, 3);
+  constructor(mutationOf: (version: Version) => Mutation, options: Options = {}) {
+    const { count = WRITES, policy = 'PC/EC', graceMs = 3_600_000 } = options;
+    const plan = planOfScenario(policy, NODES, 3);
     const network = { ...plan.network, distanceMs: () => STEP_MS };
     const disk = { ...plan.disk, segmentBytes: 1 << 20 };
-    this.cluster = new SimCluster({ ...plan, network, disk, codecs: true, graceMs: 3_600_000 }, NULL_OBSERVER);
+    this.cluster = new SimCluster({ ...plan, network, disk, codecs: true, graceMs }, NULL_OBSERVER);
     this.start(...NODES);
-    for (let number = 0; this.writes.length < WRITES; number += 1) {
+    for (let number = 0; this.writes.length < count; number += 1) {
       const key = `k${number}`;
       if (RING.replicasOf(key)[0] !== 'n1') continue;
       this.call('n1', this.request('n1', key, put('5')));
@@ -86,7 +94,7 @@ export class InterruptedWrites {
 
   /** Stores 100 in every key, so often that all earlier writes leave the window. */
   flood(via: string, form: Form = 'consensus'): void {
-    let left = FLOOD * WRITES;
+    let left = FLOOD * this.writes.length;
     for (const { key } of this.writes)
       for (let i = 0; i < FLOOD; i += 1)
         this.cluster.node(via).execute(this.request(via, key, put('100'), null, form), (reply) => {

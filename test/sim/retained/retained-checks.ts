@@ -4,6 +4,7 @@ import { makeIncrement } from '../../../src/core/register/counter.js';
 import { fingerprintOf, LOOK_UP, type Mutation } from '../../../src/core/register/operation.js';
 import type { Version } from '../../../src/core/register/version.js';
 import type { Reply } from '../../../src/core/request.js';
+import { EARLY_REPLY_CHECKS } from './early-reply-checks.js';
 import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
 import { idempotencyRecordKey, idempotencyRecordPut } from '../../../src/core/idempotency-record.js';
 
@@ -51,6 +52,7 @@ function retainedCount({ cluster, writes }: InterruptedWrites): number {
 }
 
 export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
+  ...EARLY_REPLY_CHECKS,
   'an interrupted put gets its answer': () => answersAfterCrash(() => put('6')),
   'an interrupted delete gets its answer': () => answersAfterCrash(() => ({ kind: 'delete', expect: null })),
   'an interrupted increment gets its sum': () => answersAfterCrash(addTwo),
@@ -114,7 +116,8 @@ export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
   'the next write drops an outcome once it is recorded, and not before'() {
     const run = new InterruptedWrites(addTwo);
     const replies = run.begin('n1');
-    run.run(1_000, () => replies.size === run.writes.length);
+    run.run(200);
+    assert.equal(replies.size, run.writes.length);
     run.flood('n1');
     assert.equal(retainedCount(run), 0);
     const { key } = run.writes[0]!;
