@@ -14,6 +14,8 @@ export interface ProposerOptions {
   readonly mayHaveApplied?: readonly boolean[] | undefined;
   /** True at consistency level ALL: after a majority has accepted, wait for the remaining replicas too (rule 10). */
   readonly waitForAll: boolean;
+  /** Makes this process the next owner, even if the primary promises (rule 7c). */
+  readonly takesOwnership?: boolean | undefined;
   readonly windowSize: number;
   readonly lifetime: Micros;
   /** Returns the retained outcomes that a state derived from `base` starts from. Default: none. */

@@ -333,8 +333,8 @@ export class Proposer {
    * otherwise this process (rule 7c).
    */
   #nextOwner(): ProcessId {
-    const { self, replicas } = this.#options;
-    const primary = this.#promises[0];
+    const { self, replicas, takesOwnership } = this.#options;
+    const primary = takesOwnership === true ? undefined : this.#promises[0];
     return primary === undefined ? self : { node: replicas[0]!, incarnation: primary.incarnation };
   }
 

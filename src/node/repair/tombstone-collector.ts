@@ -61,7 +61,8 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
         const accepted = collectable([own, ...found], replicas.length, before);
         if (accepted === undefined) return done(false);
         context.retention.storeAll(key, accepted, record.state, (isStored) => {
-          if (isStored && !this.isStopped && ring.isAt(key, replicas)) this.#removeAll(key, others, accepted, before, done);
+          if (isStored && !this.isStopped && ring.isAt(key, replicas))
+            this.#removeAll(key, others, accepted, before, done);
           else done(false);
         });
       });

@@ -54,30 +54,37 @@ export function writeResult(
 ): MutateReply & Found {
   const micros = serverMicros(clock, startedMs);
   if (operation.retention !== undefined && !replayed && state.retained?.has(operation.id) === true)
-    return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros, isRetained: true }, counter);
+    return withCounter(
+      { kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros, isRetained: true },
+      counter,
+    );
   return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
 }
 
 /** Builds the reply to a repeated write from its idempotency record. */
-export function recordedReply(context: CoordinatorContext, pending: PendingRequest, { applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
-    const { replicas, startedMs } = pending;
-    pending.unreachable = unreachableOf(context, replicas);
-    const receipt = pending.receipt(context.shapes, {
-      guarantee,
-      answered: 0,
-      durableCopies: majority(replicas.length),
-      rounds: 1,
-      replayed: true,
-      decided: true,
-    });
-    const micros = serverMicros(context.clock, startedMs);
-    if (!applied)
-      return withCounter(
-        conditionFailed({ version, existed: existed === true, receipt, accepted, serverMicros: micros }),
-        counter,
-      );
-    return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
-  }
+export function recordedReply(
+  context: CoordinatorContext,
+  pending: PendingRequest,
+  { applied, existed, version, accepted, guarantee, counter }: RecordedOutcome,
+): Reply {
+  const { replicas, startedMs } = pending;
+  pending.unreachable = unreachableOf(context, replicas);
+  const receipt = pending.receipt(context.shapes, {
+    guarantee,
+    answered: 0,
+    durableCopies: majority(replicas.length),
+    rounds: 1,
+    replayed: true,
+    decided: true,
+  });
+  const micros = serverMicros(context.clock, startedMs);
+  if (!applied)
+    return withCounter(
+      conditionFailed({ version, existed: existed === true, receipt, accepted, serverMicros: micros }),
+      counter,
+    );
+  return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
+}
 
 /** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
 export function shortfallOf(

@@ -26,6 +26,9 @@ interface FirstRow extends Row<MutateRequest> {
   refused: number;
 }
 
+/** A sync takes a few event loop iterations, so one long iteration does not show that the disk is slow. */
+const LATE_TICKS = 4;
+
 const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 
 export class FirstWriteBatch extends RequestBatch<FirstRow> {
@@ -33,6 +36,7 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
   readonly #now = this.context.links.now();
   readonly #openedMs = this.context.clock.monotonicMs();
   #isSent = false;
+  #ticks = 0;
 
   /** Adds a write that is at the head of its key's queue. The batch releases the queue when the write ends. */
   take(pending: PendingRequest<MutateRequest>): boolean {
@@ -68,8 +72,9 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
   }
 
   override tick(nowMs: number): void {
+    this.#ticks += 1;
     // The slow path can reach a majority without the local disk.
-    if (!this.#isSent && nowMs >= this.#openedMs + PREPARE_SPREAD_AFTER_MS) {
+    if (!this.#isSent && this.#ticks >= LATE_TICKS && nowMs >= this.#openedMs + PREPARE_SPREAD_AFTER_MS) {
       this.context.prepareQuorums.wasLate(this.context.self.node);
       this.#abandon();
     }

@@ -1,5 +1,5 @@
 /** Selects the writes to new keys that skip the prepare round (docs/protocol.md rule 27). */
-import { PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import { CLOCK_BOUND_MS, PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency-record.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { MutateRequest } from '../../core/request.js';
@@ -29,10 +29,15 @@ export class FirstWrites {
 
   #isWorthwhile({ key, replicas }: PendingRequest<MutateRequest>): boolean {
     const { self, links, prepareQuorums } = this.context();
-    if (this.load.requests >= this.loadMin && prepareQuorums.of(replicas) !== replicas) return true;
+    const isBusy = this.load.requests >= this.loadMin;
+    if (isBusy && prepareQuorums.of(replicas) !== replicas) return true;
+    if (!isIdempotencyRecordKey(key)) return false;
+    // Busy peers answer late, and the slow path would make them busier.
+    const acceptsBallot = (id: string): boolean => links.clocks.offsetMs(id) > -CLOCK_BOUND_MS;
+    if (isBusy && !prepareQuorums.isAvoided(self.node) && replicas.every(acceptsBallot)) return true;
     // Updates with opIds run one at a time per key, so each round trip between zones lowers their rate.
     const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_SPREAD_AFTER_MS;
-    return isIdempotencyRecordKey(key) && replicas.every((id) => id === self.node || isFar(id));
+    return replicas.every((id) => id === self.node || isFar(id));
   }
 
   #isEligible({ key, replicas, level, unreachable, request }: PendingRequest<MutateRequest>): boolean {

@@ -39,7 +39,7 @@ export class PrepareQuorums {
       this.#chosenUntilMs = nowMs + CHOICE_MS;
     }
     let quorum = this.#chosen.get(replicas);
-    if (quorum === undefined) this.#chosen.set(replicas, (quorum = this.#choose(replicas, nowMs)));
+    if (quorum === undefined) this.#chosen.set(replicas, (quorum = this.#choose(replicas)));
     return quorum;
   }
 
@@ -49,10 +49,14 @@ export class PrepareQuorums {
     this.#chosenUntilMs = 0;
   }
 
-  #choose(replicas: readonly string[], nowMs: number): readonly string[] {
+  isAvoided(replica: string): boolean {
+    return this.clock.monotonicMs() < (this.#avoidedUntilMs.get(replica) ?? 0);
+  }
+
+  #choose(replicas: readonly string[]): readonly string[] {
     const { self, links } = this;
     const size = majority(replicas.length);
-    const responsive = replicas.filter((id) => nowMs >= (this.#avoidedUntilMs.get(id) ?? 0));
+    const responsive = replicas.filter((id) => !this.isAvoided(id));
     if (size === replicas.length || !responsive.includes(self)) return replicas;
     const roundTripMs = (id: string): number => links.clocks.measured(id)?.roundTripMs ?? Infinity;
     const peers = responsive

@@ -89,6 +89,8 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
       seed,
       requiredReplica,
       promises,
+      // The attempt that writes an idempotency record also stores the outcome in it.
+      takesOwnership: isIdempotencyRecordKey(key),
       windowSize: OP_WINDOW_SIZE,
       lifetime: OPERATION_LIFETIME_MS * 1_000,
       retainedAfter: (base) => this.#context.retention.carriedOver(key, base),

@@ -10,7 +10,10 @@ import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
 
 const DELETE: Mutation = { kind: 'delete', expect: null };
 
-function setUp(mutation = put('6'), options: ConstructorParameters<typeof InterruptedWrites>[1] = {}): [InterruptedWrites, Write] {
+function setUp(
+  mutation = put('6'),
+  options: ConstructorParameters<typeof InterruptedWrites>[1] = {},
+): [InterruptedWrites, Write] {
   const run = new InterruptedWrites(() => mutation, { count: 1, ...options });
   return [run, run.writes[0]!];
 }
@@ -110,7 +113,8 @@ export const EARLY_REPLY_CHECKS: { readonly [title: string]: () => void } = {
   'a replica that missed the retained outcomes gets them before it votes for an early reply'() {
     const [run, write] = setUp();
     const { network } = run.cluster;
-    const retained = (): number | undefined => run.cluster.node('n3').disk.synced(write.key)!.state!.retained?.entries().length;
+    const retained = (): number | undefined =>
+      run.cluster.node('n3').disk.synced(write.key)!.state!.retained?.entries().length;
     network.options.olderNodes = ['n3'];
     run.call('n1', run.request('n1', write.key, makeIncrement(1)));
     run.run(100);
@@ -126,7 +130,9 @@ export const EARLY_REPLY_CHECKS: { readonly [title: string]: () => void } = {
     const opIds = Array.from({ length: DEFERRED_OUTCOMES_MAX + 20 }, (_, i) => `op${i}`);
     const wasEarly: boolean[] = [];
     for (const opId of opIds)
-      run.cluster.node('n1').execute(run.request('n1', key, put('6'), opId), () => wasEarly.push(!isRecorded(run, opId)));
+      run.cluster
+        .node('n1')
+        .execute(run.request('n1', key, put('6'), opId), () => wasEarly.push(!isRecorded(run, opId)));
     run.run(1_000, () => wasEarly.length === opIds.length);
     assert.equal(wasEarly.filter(Boolean).length, DEFERRED_OUTCOMES_MAX);
     run.run(100);
