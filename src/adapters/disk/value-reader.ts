@@ -9,8 +9,11 @@ import { isUnreadableSector } from './store-failures.js';
 import type { EntryLocation } from './value-entry.js';
 import type { ValueFiles } from './value-files.js';
 
-/** A read that takes longer than this probably waited for the disk. */
+/** A read that takes longer than this, plus the time to copy its bytes into new memory, probably waited for the disk. */
 const SLOW_READ_MS = 0.08;
+const COPIED_BYTES_PER_MS = 512 * 1024;
+/** Adjacent entries share a read up to this size. From 128 KiB on, malloc maps new pages instead of reusing memory. */
+const SPAN_BYTES_MAX = 120 * 1024;
 /** The weight of the latest read in the moving share of slow reads, and the share above which the pool is used. */
 const SMOOTHING = 1 / 16;
 const SLOW_SHARE_MAX = 1 / 4;
@@ -24,6 +27,22 @@ const readInPool = promisify(read);
 
 type Location = EntryLocation & { readonly hasHeader?: boolean };
 
+/** Adjacent entries of one file. Checkpoints append in key order, so a page of keys has many of them. */
+interface Span {
+  readonly fd: number;
+  readonly offset: number;
+  length: number;
+  readonly members: Member[];
+}
+
+interface Member {
+  /** The position in the caller's list. */
+  readonly index: number;
+  readonly location: Location;
+}
+
+type Entries = (Buffer | undefined)[];
+
 export class ValueReader {
   /** Makes an unreadable sector fail the call. A start sets it, so that a transient error cannot affect the WAL's replay. */
   isStrict = false;
@@ -36,63 +55,98 @@ export class ValueReader {
   ) {}
 
   /** Returns the unverified entry at each location, or undefined if its file is missing, too short or unreadable there. */
-  async read(locations: readonly (Location | undefined)[]): Promise<(Buffer | undefined)[]> {
-    const entries = new Array<Buffer | undefined>(locations.length);
-    const deferred: (() => Promise<void>)[] = [];
+  async read(locations: readonly (Location | undefined)[]): Promise<Entries> {
+    const entries: Entries = new Array<Buffer | undefined>(locations.length);
+    const deferred: Span[] = [];
     let blockedMs = 0;
-    for (let index = 0; index < locations.length; index += 1) {
-      const location = locations[index];
-      const fd = location && this.#descriptorOf(location);
-      if (fd === undefined) continue;
-      const { length, offset } = location!;
-      const entry = Buffer.allocUnsafe(length);
-      // Without a header, damage costs the whole store, which a read error does not justify.
-      const onError = this.isStrict || location!.hasHeader === false ? rethrow : nothingRead;
+    for (const span of this.#spansOf(locations)) {
       if (this.#slowShare > SLOW_SHARE_MAX && ++this.#reads % PROBE_PERIOD !== 0) {
-        deferred.push(async () => {
-          const bytesRead = await readInPool(fd, entry, 0, length, offset).then((done) => done.bytesRead, onError);
-          if (bytesRead === length) entries[index] = entry;
-        });
+        deferred.push(span);
         continue;
       }
+      const bytes = Buffer.allocUnsafe(span.length);
       const startedMs = this.monotonicMs();
-      if (readNow(fd, entry, offset, onError) === length) entries[index] = entry;
+      const bytesRead = this.#readNow(span, bytes);
       const tookMs = this.monotonicMs() - startedMs;
-      this.#slowShare += SMOOTHING * (Number(tookMs > SLOW_READ_MS) - this.#slowShare);
+      if (bytesRead === span.length) distribute(span, bytes, entries);
+      else deferred.push(...partsOf(span));
+      const isSlow = tookMs > SLOW_READ_MS + span.length / COPIED_BYTES_PER_MS;
+      this.#slowShare += SMOOTHING * (Number(isSlow) - this.#slowShare);
       if ((blockedMs += tookMs) > STEP_MS) blockedMs = await nextIteration(0);
     }
-    if (deferred.length > 0) await runLimited(deferred.values());
+    if (deferred.length > 0) await runLimited(deferred, (span) => this.#readInPool(span, entries));
     return entries;
+  }
+
+  /** Returns the spans in file order, which also lets the kernel read ahead. */
+  #spansOf(locations: readonly (Location | undefined)[]): Span[] {
+    const members: Member[] = [];
+    locations.forEach((location, index) => location && members.push({ index, location }));
+    members.sort((a, b) => a.location.file - b.location.file || a.location.offset - b.location.offset);
+    const spans: Span[] = [];
+    let last: Span | undefined;
+    for (const member of members) {
+      const fd = this.#descriptorOf(member.location);
+      if (fd === undefined) continue;
+      const { offset, length } = member.location;
+      if (last?.fd === fd && last.offset + last.length === offset && last.length + length <= SPAN_BYTES_MAX) {
+        last.length += length;
+        last.members.push(member);
+      } else spans.push((last = { fd, offset, length, members: [member] }));
+    }
+    return spans;
   }
 
   #descriptorOf({ file, offset, length }: EntryLocation): number | undefined {
     return offset + length <= (this.files.files.get(file)?.bytes ?? -1) ? this.files.handleOf(file)?.fd : undefined;
   }
-}
 
-function readNow(fd: number, entry: Buffer, offset: number, onError: (error: unknown) => number): number {
-  try {
-    return readSync(fd, entry, 0, entry.length, offset);
-  } catch (error) {
-    return onError(error);
+  #readNow(span: Span, bytes: Buffer): number {
+    try {
+      return readSync(span.fd, bytes, 0, span.length, span.offset);
+    } catch (error) {
+      return this.#nothingRead(span, error);
+    }
+  }
+
+  async #readInPool(span: Span, entries: Entries): Promise<void> {
+    const bytes = Buffer.allocUnsafe(span.length);
+    const bytesRead = await readInPool(span.fd, bytes, 0, span.length, span.offset).then(
+      (done) => done.bytesRead,
+      (error: unknown) => this.#nothingRead(span, error),
+    );
+    if (bytesRead === span.length) distribute(span, bytes, entries);
+    else for (const part of partsOf(span)) await this.#readInPool(part, entries);
+  }
+
+  /** A sector that the disk cannot read damages its entries. Any other error fails the whole call. */
+  #nothingRead({ members }: Span, error: unknown): 0 {
+    // Without a header, damage costs the whole store, which a read error does not justify.
+    const lacksHeader = members.length === 1 && members[0]!.location.hasHeader === false;
+    if (this.isStrict || lacksHeader || !isUnreadableSector(error)) throw error;
+    return 0;
   }
 }
 
-function rethrow(error: unknown): never {
-  throw error;
+function distribute({ offset, members }: Span, bytes: Buffer, entries: Entries): void {
+  for (const { index, location } of members) {
+    const at = location.offset - offset;
+    entries[index] = members.length === 1 ? bytes : bytes.subarray(at, at + location.length);
+  }
 }
 
-/** A sector that the disk cannot read damages its entries. Any other error fails the whole call. */
-function nothingRead(error: unknown): 0 {
-  if (isUnreadableSector(error)) return 0;
-  throw error;
+/** Splits a span whose read failed into its entries, so that the damage does not extend to their neighbours. */
+function partsOf({ fd, members }: Span): Span[] {
+  if (members.length === 1) return [];
+  return members.map((one) => ({ fd, offset: one.location.offset, length: one.location.length, members: [one] }));
 }
 
 /** Waits for all reads even if one fails, because the caller may close their files afterwards. */
-async function runLimited(reads: IterableIterator<() => Promise<void>>): Promise<void> {
+async function runLimited(spans: readonly Span[], run: (span: Span) => Promise<void>): Promise<void> {
+  const queue = spans.values();
   const worker = async (): Promise<void> => {
-    for (const run of reads) await run();
+    for (const span of queue) await run(span);
   };
-  for (const result of await Promise.allSettled(Array.from({ length: POOL_READS_MAX }, worker)))
+  for (const result of await Promise.allSettled(Array.from({ length: Math.min(POOL_READS_MAX, spans.length) }, worker)))
     if (result.status === 'rejected') throw result.reason;
 }

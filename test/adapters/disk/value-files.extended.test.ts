@@ -300,16 +300,18 @@ test('the number of writes in a garbage collection depends on the live data, not
 
 test('reads in the thread pool return the same records as synchronous ones', async (t) => {
   const { database, values, close } = await components(await filled());
-  const resolved = async (readMs: number) => {
-    const pointers = KEYS.map((key) => pointerIn(key, database.getSync(`r${key}`)));
+  const resolved = async (readMs: number, keys: readonly string[]) => {
+    const pointers = keys.map((key) => pointerIn(key, database.getSync(`r${key}`)));
     let clockReads = 0;
     const stored = await new ValueReader(values, () => readMs * clockReads++).read(pointers);
     return { stored, synchronous: clockReads / 2 };
   };
-  const [fast, slow] = [await resolved(0), await resolved(1)];
+  // Every third key is left out, so that the entries form adjacent pairs.
+  const pairs = KEYS.slice(1).filter((_, at) => at % 3 < 2);
+  const [fast, slow] = [await resolved(0, pairs), await resolved(1, pairs)];
   await close();
   t.deepEqual(slow.stored, fast.stored);
-  t.is(fast.synchronous, KEYS.length);
+  t.is(fast.synchronous, pairs.length / 2);
   t.true(slow.synchronous < 10);
 });
 
