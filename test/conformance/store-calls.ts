@@ -1,8 +1,19 @@
 /** Promise wrappers for the callback-based Store methods. */
+import { promisify } from 'node:util';
 import { keyPageOf } from '../../src/node/requests/local-listing.js';
-import type { ReplicaRecord } from '../../src/core/register/register.js';
+import type { RecordHeader, ReplicaRecord } from '../../src/core/register/register.js';
 import type { KeyPage, KeyRange } from '../../src/core/scan/key-range.js';
-import type { Expiry, MetadataEntry, MetadataChange, RecordPage, Store, StoreChange } from '../../src/ports/store.js';
+import type {
+  Expiry,
+  HeaderEntry,
+  HeaderQuery,
+  MetadataEntry,
+  MetadataChange,
+  RangePage,
+  RecordPage,
+  Store,
+  StoreChange,
+} from '../../src/ports/store.js';
 
 export function read(store: Store, keys: readonly string[]): Promise<readonly (ReplicaRecord | undefined)[]> {
   return new Promise((resolve, reject) => {
@@ -77,4 +88,16 @@ export function forgetExpiries(store: Store, expiries: readonly Expiry[]): Promi
       else reject(error);
     });
   });
+}
+
+export function readHeaders(store: Store, keys: readonly string[]): Promise<readonly (RecordHeader | undefined)[]> {
+  return promisify(store.readHeaders.bind(store))(keys);
+}
+
+export function headers(store: Store, range: KeyRange, query: HeaderQuery): Promise<RangePage<HeaderEntry>> {
+  return promisify(store.headers.bind(store))(range, query);
+}
+
+export function rangeOf(store: Store, range: KeyRange, limit: number): Promise<RangePage> {
+  return promisify(store.range.bind(store))(range, limit);
 }

@@ -3,6 +3,7 @@ import type { TestFn } from 'ava';
 import type { ReplicaRecord } from '../../src/core/register/register.js';
 import { NO_KEYS } from '../../src/core/scan/key-range.js';
 import { checkExpiries } from './expiries.js';
+import { checkHeaders } from './headers.js';
 import { checkListing } from './listing.js';
 import { checkMetadata, checkRemoval } from './metadata.js';
 import type { Check, OpenedStore } from './opened-store.js';
@@ -15,8 +16,8 @@ export interface StoreHarness {
   readonly open: () => Promise<OpenedStore>;
 }
 
-export function describeStore(test: TestFn, harness: StoreHarness): void {
-  const check: Check = (title, body) => {
+export function checkOn(test: TestFn, harness: StoreHarness): Check {
+  return (title, body) => {
     test(`${harness.name}: ${title}`, async (t) => {
       const opened = await harness.open();
       try {
@@ -26,9 +27,14 @@ export function describeStore(test: TestFn, harness: StoreHarness): void {
       }
     });
   };
+}
+
+export function describeStore(test: TestFn, harness: StoreHarness): void {
+  const check = checkOn(test, harness);
   checkContents(check);
   checkCalls(check);
   checkListing(check);
+  checkHeaders(check);
   checkManyAtOnce(check);
   checkExpiries(check);
   checkMetadata(check);

@@ -2,7 +2,6 @@
  * Reads a key range from this node's durable records, for a local or remote coordinator (docs/protocol.md rule 22a).
  */
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
-import { utf8Length } from '../../core/limits.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import { digestOf } from '../../core/scan/range-digest.js';
 import type { CreationCheck, RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
@@ -68,7 +67,8 @@ function rowsOf(
     const { key, accepted, status, expiresAt } = row;
     if (bytes > LISTED_BYTES_MAX) return { rows, through: rows.at(-1)!.key };
     // A scan of values counts them all, sent or not, so that the replicas end their pages at about the same key.
-    bytes += sends === undefined ? utf8Length(key) : row.bytes;
+    // Keys alone cannot reach the limit.
+    if (sends !== undefined) bytes += row.bytes;
     if (expiresAt > 0 && expiresAt <= now) rows.push({ key, accepted, status: 'expired', content: null });
     else if (digestOnly || row.content === null || sends?.(key) === true) rows.push(row);
     else rows.push({ key, accepted, status, content: null });

@@ -1,6 +1,6 @@
 /** Tests the pages that a node coordinates, on virtual time. */
 import test from 'ava';
-import { PAGE_BYTES_MAX } from '../../../src/core/defaults.js';
+import { LISTED_BYTES_MAX, PAGE_BYTES_MAX } from '../../../src/core/defaults.js';
 import type { PageReply, ScanRequest } from '../../../src/core/request.js';
 import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { RangeMessage } from '../../../src/core/scan/range-rows.js';
@@ -271,3 +271,20 @@ test('a scan at ONE or under an EL policy omits an expired value without a write
     t.deepEqual(cluster.requestKinds(), []);
   }
 });
+
+test('a page of keys takes one range read, however large the values are', (t) => {
+  const cluster = new Scanned([]);
+  for (const key of keysOf(12)) cluster.written('n1', key, 'v'.repeat(300_000), 'ALL');
+  cluster.network.log.length = 0;
+  t.deepEqual([cluster.page({ returns: 'keys' }).keys, cluster.reads.length], [keysOf(12), 1]);
+});
+
+for (const reverse of [false, true])
+  test(`a digest suffices if the peer ends its page earlier, ${reverse ? 'descending' : 'ascending'}`, (t) => {
+    const cluster = new Scanned([]);
+    // Four keys with their values fill a page exactly, and a header overstates the value.
+    for (const key of keysOf(12)) cluster.written('n1', key, 'v'.repeat(LISTED_BYTES_MAX / 4 - key.length), 'ALL');
+    cluster.network.log.length = 0;
+    t.deepEqual(cluster.keys({ reverse }), reverse ? keysOf(12).reverse() : keysOf(12));
+    t.true(cluster.reads.every(({ digestOnly }) => digestOnly));
+  });

@@ -1,0 +1,77 @@
+/** Tests how a LevelDB store reads headers, and pages of entries from its value files. */
+import { createHash } from 'node:crypto';
+import { mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
+import test, { type ExecutionContext } from 'ava';
+import { crc32OfBytes, crc32OfText } from '../../../src/adapters/disk/crc32.js';
+import { openLevelStore } from '../../../src/adapters/disk/level-store.js';
+import { LISTED_BYTES_MAX } from '../../../src/core/defaults.js';
+import { isDamaged } from '../../../src/core/register/damaged-record.js';
+import { plainHeader } from '../../conformance/headers.js';
+import { oddKeys, recordOf } from '../../conformance/records.js';
+import { EVERYTHING, headers, rangeOf, read, readHeaders, write } from '../../conformance/store-calls.js';
+
+const KEYS = Array.from({ length: 60 }, (_, index) => `k${10 + index}`);
+const noise = (seed: string, outputLength: number) =>
+  new Uint8Array(createHash('shake128', { outputLength }).update(seed).digest());
+
+async function filled(t: ExecutionContext, valueBytes: number) {
+  const folder = mkdtempSync(join(tmpdir(), 'fulcrum-record-reads-'));
+  const store = await openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true });
+  t.teardown(() => store.close().finally(() => rmSync(folder, { recursive: true })));
+  await write(
+    store,
+    KEYS.map((key, at) => ({ key, record: recordOf({ value: noise(key, valueBytes) }, 1 + at) })),
+  );
+  return { store, file: join(folder, '000001.val') };
+}
+
+test('a page of headers ends by the size of only those records that the query counts', async (t) => {
+  const { store } = await filled(t, 32_768);
+  const { through } = await rangeOf(store, EVERYTHING, 100);
+  const [bytesMax, selects] = [LISTED_BYTES_MAX, (key: string) => key >= 'k20'];
+  const queries = [{}, { bytesMax }, { bytesMax, selects }, { bytesMax, selects, countsAll: true }];
+  const pages = await Promise.all(queries.map((query) => headers(store, EVERYTHING, { limit: 100, ...query })));
+  t.is(through, 'k41');
+  t.deepEqual(
+    pages.map((page) => page.through),
+    [null, through, 'k51', through],
+  );
+});
+
+test('lost entries keep their headers, and do not damage the entries that are read with them', async (t) => {
+  const { store, file } = await filled(t, 600);
+  const intact = (await read(store, KEYS)).map(plainHeader);
+  truncateSync(file, statSync(file).size / 2 + 1);
+  t.deepEqual((await readHeaders(store, KEYS)).map(plainHeader), intact);
+  const { entries } = await headers(store, EVERYTHING, { limit: 100, selects: (key) => key < 'k50' });
+  t.deepEqual(
+    entries.map(({ header }) => plainHeader(header)),
+    intact,
+  );
+  t.deepEqual(
+    entries.filter(({ record }) => isDamaged(record)).map(({ key }) => key),
+    KEYS.slice(30, 40),
+  );
+});
+
+test('a read returns the values in the order of its keys, also for repeated and missing ones', async (t) => {
+  const { store } = await filled(t, 5_000);
+  const keys = [...KEYS.toReversed(), 'absent', 'k11', 'k30'];
+  const sums = (await read(store, keys)).map((record) => record && crc32(record.state!.value!));
+  t.deepEqual(
+    sums,
+    keys.map((key) => (key === 'absent' ? undefined : crc32(noise(key, 5_000)))),
+  );
+});
+
+test("the checksums of short inputs equal zlib's", (t) => {
+  const bytes = noise('crc', 400);
+  for (let end = 7; end <= bytes.length; end += 1) {
+    const [start, previous] = [end % 8, crc32(String(end))];
+    t.is(crc32OfBytes(bytes, start, end, previous), crc32(bytes.subarray(start, end), previous));
+  }
+  for (const text of ['', 'a\u0080', 'a\ud800', ...oddKeys]) t.is(crc32OfText(text), crc32(text));
+});
