@@ -22,6 +22,14 @@ import {
 } from './part-files.js';
 import { compareKeys } from '../../core/scan/key-range.js';
 
+/** Parts that are compressed and hashed at a time. One of the pool's four threads is left for writing. */
+const PACKING_MAX = 3;
+
+interface PackedPart {
+  readonly file: BackupFile;
+  readonly listed: ListedPart;
+}
+
 interface Contents {
   /** The name of the cluster. */
   readonly cluster: string;
@@ -42,13 +50,19 @@ export async function* backupOf(
   const begunAt = new Date().toISOString();
   const parts: ListedPart[] = [];
   async function* pack(pages: Contents['entries'], isOverriding: boolean): AsyncGenerator<BackupFile> {
+    const packing: Promise<PackedPart>[] = [];
+    const oldest = async (): Promise<BackupFile> => {
+      const { file, listed } = await packing.shift()!;
+      parts.push(listed);
+      return file;
+    };
     for await (const read of splitIntoParts(pages, partBytes)) {
-      const part = isOverriding ? lastOfEachKey(read) : read;
-      const file = await packPart({ entries: part, position: isOverriding ? parts.length : undefined });
-      const keys = part.filter(({ key }) => !isReserved(key)).length;
-      parts.push({ file: file.name, bytes: file.bytes.length, keys, first: part[0]!.key, last: part.at(-1)!.key });
-      yield file;
+      const next = isOverriding ? packed(lastOfEachKey(read), parts.length + packing.length) : packed(read);
+      // If an earlier step fails, this part is never awaited.
+      next.catch(() => undefined);
+      if (packing.push(next) === PACKING_MAX) yield await oldest();
     }
+    while (packing.length > 0) yield await oldest();
   }
   const sum = (count: (part: ListedPart) => number): number => parts.reduce((all, part) => all + count(part), 0);
   yield* pack(entries, false);
@@ -67,6 +81,13 @@ export async function* backupOf(
     bytes: sum(({ bytes }) => bytes),
     parts,
   });
+}
+
+async function packed(entries: readonly BackupEntry[], position?: number): Promise<PackedPart> {
+  const file = await packPart({ entries, position });
+  const keys = entries.filter(({ key }) => !isReserved(key)).length;
+  const [first, last] = [entries[0]!.key, entries.at(-1)!.key];
+  return { file, listed: { file: file.name, bytes: file.bytes.length, keys, first, last } };
 }
 
 function lastOfEachKey(entries: readonly BackupEntry[]): BackupEntry[] {

@@ -27,10 +27,11 @@ export async function* listedEntries(pages: AsyncIterable<RecordsRequest>, reade
     }
   }
   for await (const { keys, ballots } of pages) {
-    for (let at = 0, end = 0; at < keys.length; at = end) {
+    for (let at = 0; at < keys.length;) {
       if (inFlight.length === IN_FLIGHT_MAX) yield* oldest();
-      end = at + requestKeys;
+      const end = at + requestKeys;
       inFlight.push(started(reader.batches({ keys: keys.slice(at, end), ballots: ballots.slice(at, end) })));
+      at = end;
     }
   }
   while (inFlight.length > 0) yield* oldest();

@@ -3,7 +3,7 @@
  * the boundaries (content-defined chunking), so adding, changing or deleting a key affects only the part that contains
  * it.
  */
-import { createHash } from 'node:crypto';
+import { createHash, subtle } from 'node:crypto';
 import { hashText } from '../../core/hash.js';
 import { ENTRY_HEAD_BYTES } from '../../core/log/entry.js';
 import { PayloadReader, PayloadWriter } from '../../core/log/payload.js';
@@ -73,7 +73,8 @@ export async function packPart({ entries, position }: Part): Promise<BackupFile>
     payload.blob(record);
   }
   const bytes = await compress(payload.end().subarray(ENTRY_HEAD_BYTES));
-  return { name: nameOf(bytes), bytes };
+  // Unlike `sha256`, this hashes in the thread pool.
+  return { name: nameOf(Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex')), bytes };
 }
 
 /** Decodes a part file. Verify the file with {@link isIntact} first. */
@@ -90,15 +91,15 @@ export function isPartName(name: string): boolean {
 
 /** Returns whether the file's content matches the hash in its name. */
 export function isIntact({ name, bytes }: BackupFile): boolean {
-  return nameOf(bytes) === name;
+  return nameOf(sha256(bytes)) === name;
 }
 
 export function sha256(data: Uint8Array | string): string {
   return createHash('sha256').update(data).digest('hex');
 }
 
-function nameOf(bytes: Uint8Array): string {
-  return `${sha256(bytes)}.part`;
+function nameOf(hash: string): string {
+  return `${hash}.part`;
 }
 
 function sizeOf({ key, record }: BackupEntry): number {
