@@ -1,5 +1,6 @@
-/** CRC-32, the checksum of records and pointers. A call into zlib costs more than summing a short input here. */
+/** CRC-32, the checksum of records and pointers. A native call costs more than summing a short input here. */
 import { crc32 } from 'node:zlib';
+import { nativeChecksum, type Checksum } from './native-checksums.js';
 
 const SHORT_BYTES_MAX = 320;
 const POLYNOMIAL = 0xedb8_8320;
@@ -12,9 +13,14 @@ for (let index = 0; index < TABLES.length; index += 1) {
   TABLES[index] = crc;
 }
 
+let ofLongInput: Checksum | undefined;
+
 /** Returns the checksum as an unsigned number. `previous` is the checksum of the input before these bytes. */
 export function crc32OfBytes(bytes: Uint8Array, start: number, end: number, previous = 0): number {
-  if (end - start > SHORT_BYTES_MAX) return crc32(bytes.subarray(start, end), previous);
+  if (end - start > SHORT_BYTES_MAX) {
+    ofLongInput ??= nativeChecksum('crc32') ?? crc32;
+    return ofLongInput(bytes.subarray(start, end), previous);
+  }
   const tables = TABLES;
   let crc = ~previous;
   let at = start;

@@ -23,6 +23,8 @@ const KEYS_START = Buffer.from([0]);
 const KEYS_END = Buffer.from([0xff]);
 /** LevelDB's block size, which is its unit of compression. */
 const BLOCK_BYTES = 4096;
+/** A smaller entry counts as this size in a sample, because it takes as long to read. */
+const ENTRY_COST_BYTES = 256;
 const STEP_ENTRIES = 512;
 const STEP_BYTES = 128 * 1024;
 
@@ -63,7 +65,7 @@ export async function estimateGarbage(
       const parts = entries.flat();
       const bytes = parts.reduce((sum, part) => sum + part.length, 0);
       const block = Buffer.concat(parts, Math.min(bytes, BLOCK_BYTES));
-      readBytes += bytes;
+      readBytes += Math.max(bytes, entries.length * ENTRY_COST_BYTES);
       liveBytes += bytes * Math.min(1, snappy.compress(block).length / block.length);
       if (readBytes < sampleBytes) continue;
       const sampled = await diskBytesOf(database, { from: range.from, to: keyAfter(entries.at(-1)![0]) });

@@ -8,7 +8,7 @@ import { Duplex } from 'node:stream';
 import { Metadata } from '@grpc/grpc-js';
 import type { CallMessageEvents, CallMessages, FrameCall } from './frame-stream.js';
 import { MESSAGE_BYTES_MAX } from './grpc-options.js';
-import { MessageReader, withLength } from './message-framing.js';
+import { MessageReader, writeMessage } from './message-framing.js';
 import { PublicCallMessages } from './public-call-messages.js';
 
 /** Call this synchronously in the call handler, before grpc-js reads any data. */
@@ -53,7 +53,7 @@ class DirectCallMessages implements CallMessages {
     const stream = this.#stream;
     if (stream.closed || !stream.writable) return;
     if (!stream.headersSent) this.#call.sendMetadata(new Metadata());
-    stream.write(withLength(message), taken);
+    writeMessage(stream, message, taken);
   }
 
   pause(isPaused: boolean): void {

@@ -1,9 +1,13 @@
 /** gRPC message framing: a compression flag byte, a 4-byte length and the payload. */
+import type { Writable } from 'node:stream';
 import { CodecError } from '../wire/codec-error.js';
 
 const HEAD_BYTES = 5;
 /** How long input must stay incomplete before progress is reported, and the interval between reports. */
 const PROGRESS_INTERVAL_MS = 100;
+
+/** From this size on, a separate write of the header costs less than a copy of the message. */
+const UNCOPIED_BYTES_MIN = 256 * 1024;
 
 export class OversizedMessage extends CodecError {}
 
@@ -14,6 +18,17 @@ export function withLength(message: Buffer): Buffer {
   sent.writeUInt32BE(message.length, 1);
   sent.set(message, HEAD_BYTES);
   return sent;
+}
+
+/** Writes the message with its gRPC header. The message must not change until `taken` is called. */
+export function writeMessage(stream: Writable, message: Buffer, taken: () => void): void {
+  if (message.length < UNCOPIED_BYTES_MIN) return void stream.write(withLength(message), taken);
+  const head = Buffer.alloc(HEAD_BYTES);
+  head.writeUInt32BE(message.length, 1);
+  stream.cork();
+  stream.write(head);
+  stream.write(message, taken);
+  stream.uncork();
 }
 
 /** Reassembles gRPC messages from arbitrarily split stream chunks. */

@@ -1,6 +1,6 @@
 /** Field codecs for non-columnar messages, which are packed with msgpackr. Every field is validated on decoding. */
 import { types } from 'node:util';
-import { Packr } from 'msgpackr';
+import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
 import {
   BALLOT_SUB_MAX,
   BALLOT_TIME_MAX,
@@ -48,7 +48,7 @@ const packr = new Packr({ useRecords: false, moreTypes: false });
 export interface MessageCodec<M> {
   readonly pack: (message: M) => Uint8Array;
   readonly unpack: (bytes: Uint8Array) => M;
-  /** Packs several messages together, which halves the cost per message. */
+  /** Packs several messages together, which halves the cost per message. The next call of msgpackr overwrites the result. */
   readonly packAll: (messages: readonly M[]) => Uint8Array;
   readonly unpackAll: (bytes: Uint8Array) => M[];
 }
@@ -80,7 +80,7 @@ export function messageCodec<M extends { readonly kind: string }>(schema: Schema
   return {
     pack: (message) => packr.pack(rawOf(message)),
     unpack: (bytes) => messageOf(unpacked(bytes)),
-    packAll: (messages) => packr.pack(messages.map(rawOf)),
+    packAll: (messages) => packr.pack(messages.map(rawOf), RESET_BUFFER_MODE),
     unpackAll: (bytes) => {
       const raw = unpacked(bytes);
       return Array.isArray(raw) ? raw.map(messageOf) : fail('a list of messages');

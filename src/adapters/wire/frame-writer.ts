@@ -146,7 +146,7 @@ export class FrameWriter {
       this.#at = at + length;
       return at;
     }
-    this.#replace((at - this.#start + length) * 2);
+    this.#replace((at - this.#start) * 2 + length + SLAB_REST_MIN);
     return this.#take(length);
   }
 

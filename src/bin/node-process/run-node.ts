@@ -10,7 +10,7 @@ import {
 import { clusterSecret } from '../../adapters/cluster-file/cluster-secret.js';
 import { nodeTls } from '../../adapters/cluster-file/tls-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
-import { machineMemoryBytes, memoryScale } from '../../adapters/system/machine-memory.js';
+import { machineMemoryBytes } from '../../adapters/system/machine-memory.js';
 import { interned } from '../../core/register/interned-incarnations.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { hostOf } from '../../core/cluster-file/address.js';
@@ -132,7 +132,7 @@ function logOf(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['
 function fitToMemory(log: Log): void {
   const memoryBytes = machineMemoryBytes();
   // With little memory, keep V8's own heap growth, which follows the container's limit.
-  if (memoryScale(memoryBytes) === 1) letHeapGrow();
+  if (memoryBytes >= 2 * MEMORY_BYTES_MIN) letHeapGrow();
   if (memoryBytes < MEMORY_BYTES_MIN)
     log.warn(
       { memoryBytes, neededBytes: MEMORY_BYTES_MIN },
