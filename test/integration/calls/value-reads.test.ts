@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
+import { Ring } from '../../../src/core/ring.js';
 import type { Client } from '../../../src/index.js';
 import { entriesOf, fill, PATIENT, valueOf, type StoredEntry } from '../faults/value-damage.js';
 
@@ -65,4 +67,18 @@ test.serial('only one replica reads the value of a get', async (t) => {
 test.serial('only one replica reads the values of a scan', async (t) => {
   const scan = async () => t.is((await client.page({ prefix: 'scan/', limit: 50 })).items.length, 40);
   t.deepEqual(await timesRead(keysOf('scan'), scan), [0, 0, 1]);
+});
+
+test.serial('a join reads each moved value once, and none to rebuild the trees or delete the moved keys', async (t) => {
+  t.timeout(280_000);
+  const keys = ['count', 'keys', 'get', 'scan'].flatMap(keysOf);
+  const ring = new Ring({ nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3 });
+  const moved = keys.filter((key) => ring.replicasOf(key).includes('n4'));
+  const add = async () => {
+    await cluster.add();
+    const admin = await cluster.admin();
+    const copies = async () => sum((await admin.status()).map(({ report }) => report?.keys ?? NaN));
+    await waitUntil(async () => (await copies()) === 3 * keys.length, Infinity);
+  };
+  t.is(sum(await timesRead(moved, add)).toFixed(6), '1.000000');
 });

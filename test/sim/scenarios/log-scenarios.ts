@@ -24,6 +24,7 @@ export const LOG_SCENARIOS: readonly DirectedScenario[] = [
     title: 'a node finds the records of a bulk copy after a crash, although its WAL lacks them',
     text: `
       nodes 4
+      segments large
       a: put x 1 at ALL via n1              => ok linearizable
       run 11s                               # n4 saves its key filter
       m: remove n3 via n1                   => taken on

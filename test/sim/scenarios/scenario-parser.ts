@@ -6,6 +6,7 @@ import { addressesOf } from '../../node/test-cluster.js';
 import type { Plan } from '../plan/plan.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import type { Expectation, Mutation } from '../../../src/core/register/operation.js';
+import { SCENARIO_DISK } from './scenario-plan.js';
 
 export function policyOf(lines: readonly string[]): Policy {
   const policy = settingOf('policy', lines);
@@ -21,11 +22,12 @@ export function replicasOf(lines: readonly string[]): number {
   return Number(settingOf('replicas', lines) ?? 3);
 }
 
-export type Features = Pick<Plan, 'forwardsWrites' | 'firstWrites'>;
+export type Features = Pick<Plan, 'forwardsWrites' | 'firstWrites' | 'disk'>;
 
 export function featuresOf(lines: readonly string[]): Features {
   return {
     forwardsWrites: settingOf('forwarding', lines) === 'on',
+    disk: settingOf('segments', lines) === 'large' ? { ...SCENARIO_DISK, segmentBytes: 1e6 } : SCENARIO_DISK,
     firstWrites: settingOf('first-writes', lines) === 'on',
   };
 }

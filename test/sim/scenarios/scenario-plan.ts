@@ -4,6 +4,8 @@ import { Ring } from '../../../src/core/ring.js';
 import type { Plan } from '../plan/plan.js';
 
 const GRACE_MS = 100;
+/** Every WAL entry starts a new segment. */
+export const SCENARIO_DISK = { writeMs: 0.1, readMs: 0.1, segmentBytes: 1 };
 
 /** Returns the key that scenarios call `x`. Its first three replicas are n1, n2 and n3, in that order if possible. */
 export function keyOfScenario(nodes: readonly string[], replicas: number): string {
@@ -41,8 +43,7 @@ export function planOfScenario(policy: Policy, nodes: readonly string[], replica
     scheduler: { kind: 'timing' },
     network: { delayMs: 0.1, drop: 0, duplicate: 0, lostWithLink: 0, ordered: true, byKey: false },
     codecs: false,
-    // Every WAL entry starts a new segment.
-    disk: { writeMs: 0.1, readMs: 0.1, segmentBytes: 1 },
+    disk: SCENARIO_DISK,
     cacheBytesMax: 1 << 20,
     createdKeysMax: 4,
     forwardsWrites: false,
