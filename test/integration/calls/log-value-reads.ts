@@ -3,6 +3,9 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 
+/** The collector samples the files in the background. It reads only the head and the key of an entry. */
+const SAMPLE_BYTES_MAX = 32;
+
 const valueFiles = new Map<fs.promises.FileHandle, string>();
 const { open } = fs.promises;
 
@@ -16,7 +19,8 @@ function logged<Read extends typeof fs.read | typeof fs.readSync>(read: Read): R
   return new Proxy(read, {
     apply(target, self, args: [fd: number, buffer: Uint8Array]): unknown {
       for (const [{ fd }, path] of valueFiles)
-        if (fd === args[0]) fs.appendFileSync(join(path, '../../value-reads'), `${args[1].length}\n`);
+        if (fd === args[0] && args[1].length > SAMPLE_BYTES_MAX)
+          fs.appendFileSync(join(path, '../../value-reads'), `${args[1].length}\n`);
       return Reflect.apply(target, self, args);
     },
   });
