@@ -32,7 +32,7 @@ export function headerRangesOf(store: Pick<Store, 'range'>): Store['headers'] {
     store.range(range, limit, (error, page) => {
       const entries = page.entries.map(({ key, record }) => ({
         key,
-        header: headerOf(record),
+        header: selects?.(key) === true ? record : headerOf(record),
         record: selects?.(key) === true ? record : undefined,
       }));
       done(error, { entries, through: page.through });

@@ -63,6 +63,14 @@ export const DAMAGE_MUTANTS: readonly (Mutant & { readonly caughtBy: string })[]
     file: 'core/scan/range-rows',
     find: 'if (state === null) return undefined;',
     by: 'if (state === null || state.isDamaged) return undefined;',
+    // A replica that reads only the header would still list the key.
+    and: [
+      {
+        file: 'core/register/header-state',
+        find: 'this.version = state.version;',
+        by: 'this.version = state.version; this.isDamaged = state.isDamaged;',
+      },
+    ],
     caughtBy: 'damaged scan',
   },
   {
