@@ -180,11 +180,9 @@ export interface Store {
   /** Writes the batch atomically, and calls back after it is synced to disk (docs/protocol.md rule 3). */
   write(batch: StoreBatch, done: (error: Error | null) => void): void;
   /**
-   * Reads at most `limit` records of a range, including those that hold only a promise; fewer if they are large. Sees
-   * every completed write. The records only serve reads: their operation windows may be missing.
+   * Reads the headers at the start of a range, including those of records that hold only a promise. Sees
+   * every completed write. No value is read unless the query selects it.
    */
-  range(range: KeyRange, limit: number, done: Done<RangePage>): void;
-  /** Like {@link range}, but reads only the values that the query selects. */
   headers(range: KeyRange, query: HeaderQuery, done: Done<RangePage<HeaderEntry>>): void;
   /**
    * Pages through all records in key order, including tombstones and records with only a Paxos promise. Pass '' as

@@ -1,11 +1,11 @@
 /** Compares the reads of headers with the reads of whole records. */
 import type { RecordHeader, ReplicaRecord } from '../../src/core/register/register.js';
-import { restAfter, type KeyRange } from '../../src/core/scan/key-range.js';
+import { compareIn, isInRange, restAfter, type KeyRange } from '../../src/core/scan/key-range.js';
 import type { HeaderEntry, HeaderQuery, Store } from '../../src/ports/store.js';
 import { Prng } from '../sim/plan/prng.js';
 import type { Check } from './opened-store.js';
 import { ballotAt, INCARNATION, plain, promiseOnly, recordOf, TIME, windowOf } from './records.js';
-import { headers, rangeOf, read, readHeaders, write } from './store-calls.js';
+import { headers, read, readHeaders, write } from './store-calls.js';
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `${['k', 'é', '東'.repeat(100)][index % 3]}${index}`);
 const ATTEMPT = { time: TIME, incarnation: INCARNATION, slot: 1, generation: 1 };
@@ -58,10 +58,12 @@ export function checkHeaders(check: Check): void {
       t.true(pages.every(({ length }) => length <= limit));
       t.deepEqual(
         pages.flat().map(({ key, header, record }) => [key, plainHeader(header), plain(record)]),
-        (await rangeOf(store, range, 100)).entries.map(({ key }) => {
-          const record = records[KEYS.indexOf(key)];
-          return [key, plainHeader(record), selected.has(key) ? plain(record) : undefined];
-        }),
+        KEYS.filter((key, at) => records[at] && isInRange(key, range))
+          .sort((a, b) => compareIn(range, a, b))
+          .map((key) => {
+            const record = records[KEYS.indexOf(key)];
+            return [key, plainHeader(record), selected.has(key) ? plain(record) : undefined];
+          }),
       );
     }
   });

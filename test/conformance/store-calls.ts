@@ -97,7 +97,3 @@ export function readHeaders(store: Store, keys: readonly string[]): Promise<read
 export function headers(store: Store, range: KeyRange, query: HeaderQuery): Promise<RangePage<HeaderEntry>> {
   return promisify(store.headers.bind(store))(range, query);
 }
-
-export function rangeOf(store: Store, range: KeyRange, limit: number): Promise<RangePage> {
-  return promisify(store.range.bind(store))(range, limit);
-}

@@ -107,7 +107,7 @@ function checkCalls(check: Check): void {
         });
       }),
       new Promise<boolean>((resolve) => {
-        store.range(EVERYTHING, 1, () => {
+        store.headers(EVERYTHING, { limit: 1 }, () => {
           resolve(returned.yet);
         });
       }),

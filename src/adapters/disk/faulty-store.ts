@@ -70,7 +70,6 @@ export class FaultyStore implements LoggedStore {
   }
 
   readonly read: Store['read'] = (...asked) => this.real.read(...asked);
-  readonly range: Store['range'] = (...asked) => this.real.range(...asked);
   readonly readHeaders: Store['readHeaders'] = (...asked) => this.real.readHeaders(...asked);
   readonly headers: Store['headers'] = (...asked) => this.real.headers(...asked);
   readonly scan: Store['scan'] = (...asked) => this.real.scan(...asked);

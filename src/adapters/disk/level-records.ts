@@ -1,6 +1,6 @@
 /** Reads records and their headers from LevelDB. It follows a pointer into the value files only if it has to. */
 import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
-import type { HeaderEntry, HeaderQuery, RangePage, StoreEntry } from '../../ports/store.js';
+import type { HeaderEntry, HeaderQuery, RangePage, RecordPage, StoreEntry } from '../../ports/store.js';
 import { RECORD_PREFIX, type LevelDatabase } from './level-database.js';
 import { readEntries, type Bounds } from './level-iterator.js';
 import { LevelReader } from './level-reader.js';
@@ -10,7 +10,7 @@ import { pointerIn, recordAt, recordHeaderIn, type ValuePointer } from './value-
 import type { ValueReader } from './value-reader.js';
 
 /** A page ends once more than this has been read for it, which bounds its memory if values are large. */
-export const READ_BYTES_MAX = 4 * 1024 * 1024;
+const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 type Decode = typeof viewRecord;
 
@@ -45,11 +45,13 @@ export class LevelRecords {
     return found.map(({ pointer }, at) => records[at] ?? (pointer && recordHeaderIn(pointer)));
   }
 
-  /** Reads `limit` records, or fewer once they exceed `bytesMax`. */
-  async page(bounds: Bounds, limit: number, bytesMax: number, decode: Decode): Promise<RangePage> {
-    const { entries, through } = await this.#list(bounds, { limit, bytesMax, selects: everyKey });
-    const records = await this.#decode(entries, decode);
-    return { entries: entries.map(({ key }, at): StoreEntry => ({ key, record: records[at]! })), through };
+  async scan(bounds: Bounds, limit: number): Promise<RecordPage> {
+    const { entries, through } = await this.#list(bounds, { limit, selects: everyKey });
+    const records = await this.#decode(entries, decodeStoredRecord);
+    return {
+      entries: entries.map(({ key }, at): StoreEntry => ({ key, record: records[at]! })),
+      more: through !== null,
+    };
   }
 
   async headers(bounds: Bounds, query: HeaderQuery): Promise<RangePage<HeaderEntry>> {

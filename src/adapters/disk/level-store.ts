@@ -36,10 +36,9 @@ import {
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { readEntries, type Bounds } from './level-iterator.js';
 import { deleteLeftoverTables, tablesInUse } from './level-leftovers.js';
-import { LevelRecords, READ_BYTES_MAX } from './level-records.js';
+import { LevelRecords } from './level-records.js';
 import { LevelWriter, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
-import { decodeStoredRecord, viewRecord } from './record-codec.js';
 import { HeaderConversion } from './header-conversion.js';
 import { changesOf, metadataKey } from './level-changes.js';
 import { isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
@@ -47,7 +46,6 @@ import { LevelStoreFiles } from './store-files.js';
 import { ValueCollector } from './value-collector.js';
 import { ValueFiles } from './value-files.js';
 import { ValueReader } from './value-reader.js';
-import { LISTED_BYTES_MAX } from '../../core/defaults.js';
 import { withoutRetained } from '../../core/register/state.js';
 
 export interface LevelStoreOptions extends LevelTuning {
@@ -195,21 +193,13 @@ class LevelStore implements ProvisionalStore {
     );
   }
 
-  range(range: KeyRange, limit: number, done: Done<RangePage>): void {
-    this.#answer(() => this.#records.page(boundsOf(range), limit, LISTED_BYTES_MAX, viewRecord), done, NO_ENTRIES);
-  }
-
   headers(range: KeyRange, query: HeaderQuery, done: Done<RangePage<HeaderEntry>>): void {
     this.#answer(() => this.#records.headers(boundsOf(range), query), done, NO_ENTRIES);
   }
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {
     const bounds = { gt: RECORD_PREFIX + after, lt: RECORDS_END };
-    this.#answer(
-      () => this.#records.page(bounds, limit, READ_BYTES_MAX, decodeStoredRecord),
-      (error, { entries, through }) => done(error, { entries, more: through !== null }),
-      NO_ENTRIES,
-    );
+    this.#answer(() => this.#records.scan(bounds, limit), done, { entries: [], more: false });
   }
 
   metadata(

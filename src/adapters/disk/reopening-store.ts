@@ -49,9 +49,6 @@ export class ReopeningStore implements Store {
 
   readonly read: Store['read'] = (keys, done) => this.#read((store, got) => store.read(keys, got), done, []);
 
-  readonly range: Store['range'] = (range, limit, done) =>
-    this.#read((store, got) => store.range(range, limit, got), done, NO_ENTRIES);
-
   readonly readHeaders: Store['readHeaders'] = (keys, done) =>
     this.#read((store, got) => store.readHeaders(keys, got), done, []);
 

@@ -54,7 +54,6 @@ export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: str
       return store.mayBeDamaged;
     },
     read: (...asked) => store.read(...asked),
-    range: (...asked) => store.range(...asked),
     readHeaders: (...asked) => store.readHeaders(...asked),
     headers: (...asked) => store.headers(...asked),
     scan: (...asked) => store.scan(...asked),

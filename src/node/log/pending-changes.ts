@@ -6,7 +6,7 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { compareIn, type KeyRange } from '../../core/scan/key-range.js';
 import { SortedKeys } from '../../core/scan/sorted-keys.js';
-import type { RecordCodec, RecordReadMode } from '../../ports/codecs.js';
+import type { RecordCodec } from '../../ports/codecs.js';
 import {
   hasLargeValue,
   METADATA_SPACES,
@@ -109,13 +109,13 @@ export class PendingChanges {
    * Returns the unflushed changes for a read of the first `count` keys of a range, or undefined if there are none. Call
    * it before reading the backing store, like {@link pinnedLookup}.
    */
-  within(range: KeyRange, count: number, reading: RecordReadMode): Unflushed | undefined {
+  within(range: KeyRange, count: number): Unflushed | undefined {
     const [oldest, newest] = [this.#oldest, this.#newest];
     if (oldest.isEmpty && newest.isEmpty) return undefined;
     let keys = newest.added.within(range, count);
     if (oldest !== newest)
       keys = [...new Set([...oldest.added.within(range, count), ...keys])].sort((a, b) => compareIn(range, a, b));
-    return { keys, recordOf: (key) => newestFrom(oldest, key, reading) };
+    return { keys, recordOf: (key) => newestFrom(oldest, key) };
   }
 
   /**
@@ -218,14 +218,10 @@ function* sortedFirst(first: ReadonlySet<string>, keys: Iterable<string>): Gener
   for (const key of keys) if (!first.has(key)) yield key;
 }
 
-function newestFrom(
-  { records, removed, next }: Generation,
-  key: string,
-  reading?: RecordReadMode,
-): ReplicaRecord | null | undefined {
-  const newer = next && newestFrom(next, key, reading);
+function newestFrom({ records, removed, next }: Generation, key: string): ReplicaRecord | null | undefined {
+  const newer = next && newestFrom(next, key);
   if (newer !== undefined) return newer;
-  return records.get(key, reading)?.record ?? (removed.has(key) ? null : undefined);
+  return records.get(key)?.record ?? (removed.has(key) ? null : undefined);
 }
 
 /**

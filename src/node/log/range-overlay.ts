@@ -1,7 +1,7 @@
 /** Combines a page of records from the backing store with the changes that have not been flushed to it yet. */
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { compareIn, type KeyRange } from '../../core/scan/key-range.js';
-import type { RangePage } from '../../ports/store.js';
+import type { HeaderEntry, HeaderQuery, RangePage } from '../../ports/store.js';
 
 /** A view of the unflushed changes, taken before the backing store is read. */
 export interface Unflushed {
@@ -12,14 +12,13 @@ export interface Unflushed {
 }
 
 /** Returns the records of the first `limit` keys. The page ends no later than `stored`, which may be incomplete. */
-export function overlay<Entry extends { readonly key: string }>(
-  stored: RangePage<Entry>,
+export function overlay(
+  stored: RangePage<HeaderEntry>,
   { keys, recordOf }: Unflushed,
   range: KeyRange,
-  limit: number,
-  entryOf: (key: string, record: ReplicaRecord) => Entry,
-): RangePage<Entry> {
-  const entries: Entry[] = [];
+  { limit, selects }: HeaderQuery,
+): RangePage<HeaderEntry> {
+  const entries: HeaderEntry[] = [];
   let [nextStored, nextKey] = [0, 0];
   let last: string | null = null;
   for (let examined = 0; ; examined += 1) {
@@ -35,6 +34,7 @@ export function overlay<Entry extends { readonly key: string }>(
     last = order <= 0 ? entry!.key : added!;
     const record = recordOf(last);
     if (record === undefined) entries.push(entry!);
-    else if (record !== null) entries.push(entryOf(last, record));
+    else if (record !== null)
+      entries.push({ key: last, header: record, record: selects?.(last) === true ? record : undefined });
   }
 }

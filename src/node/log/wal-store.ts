@@ -25,7 +25,6 @@ import type {
   RecordPage,
   Store,
   StoreBatch,
-  StoreEntry,
   SummaryStore,
 } from '../../ports/store.js';
 import { writeBatch } from './batch-codec.js';
@@ -147,27 +146,12 @@ export class WalStore implements LoggedStore {
     this.#lookUp(keys, (others, got) => this.#deps.store.readHeaders(others, got), headerOf, done);
   }
 
-  range(range: KeyRange, limit: number, done: Done<RangePage>): void {
-    const { store, pending, clock } = this.#deps;
-    if (!pending.sortSome()) return clock.defer(() => this.range(range, limit, done));
-    const unflushed = pending.within(range, limit + 1, 'windowless');
-    const entryOf = (key: string, record: ReplicaRecord): StoreEntry => ({ key, record });
-    store.range(range, limit, (error, stored) => {
-      done(error, error === null && unflushed ? overlay(stored, unflushed, range, limit, entryOf) : stored);
-    });
-  }
-
   headers(range: KeyRange, query: HeaderQuery, done: Done<RangePage<HeaderEntry>>): void {
     const { store, pending, clock } = this.#deps;
     if (!pending.sortSome()) return clock.defer(() => this.headers(range, query, done));
-    const unflushed = pending.within(range, query.limit + 1, 'full');
-    const entryOf = (key: string, header: ReplicaRecord): HeaderEntry => ({
-      key,
-      header,
-      record: query.selects?.(key) === true ? header : undefined,
-    });
+    const unflushed = pending.within(range, query.limit + 1);
     store.headers(range, query, (error, stored) => {
-      done(error, error === null && unflushed ? overlay(stored, unflushed, range, query.limit, entryOf) : stored);
+      done(error, error === null && unflushed ? overlay(stored, unflushed, range, query) : stored);
     });
   }
 

@@ -11,7 +11,7 @@ import { LISTED_BYTES_MAX } from '../../../src/core/defaults.js';
 import { isDamaged } from '../../../src/core/register/damaged-record.js';
 import { plainHeader } from '../../conformance/headers.js';
 import { oddKeys, recordOf } from '../../conformance/records.js';
-import { EVERYTHING, headers, rangeOf, read, readHeaders, write } from '../../conformance/store-calls.js';
+import { EVERYTHING, headers, read, readHeaders, write } from '../../conformance/store-calls.js';
 
 const KEYS = Array.from({ length: 60 }, (_, index) => `k${10 + index}`);
 const noise = (seed: string, outputLength: number) =>
@@ -30,7 +30,7 @@ async function filled(t: ExecutionContext, valueBytes: number) {
 
 test('a page of headers ends by the size of only those records that the query counts', async (t) => {
   const { store } = await filled(t, 32_768);
-  const { through } = await rangeOf(store, EVERYTHING, 100);
+  const { through } = await headers(store, EVERYTHING, { limit: 100, bytesMax: LISTED_BYTES_MAX, selects: () => true });
   const [bytesMax, selects] = [LISTED_BYTES_MAX, (key: string) => key >= 'k20'];
   const queries = [{}, { bytesMax }, { bytesMax, selects }, { bytesMax, selects, countsAll: true }];
   const pages = await Promise.all(queries.map((query) => headers(store, EVERYTHING, { limit: 100, ...query })));

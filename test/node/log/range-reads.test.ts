@@ -96,7 +96,9 @@ class Machine {
   /** Calls `meanwhile` once the read has started. */
   read(range: KeyRange, limit: number, meanwhile: () => void): RangePage {
     const pages: RangePage[] = [];
-    this.#store.range(range, limit, (_, page) => pages.push(page));
+    this.#store.headers(range, { limit, selects: () => true }, (_, { entries, through }) =>
+      pages.push({ entries: entries.map(({ key, record }) => ({ key, record: record! })), through }),
+    );
     meanwhile();
     this.runUntil(() => pages.length > 0);
     return pages[0]!;

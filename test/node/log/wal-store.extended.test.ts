@@ -53,7 +53,7 @@ class Machine {
       for (const key of keys) this.#acknowledged.set(key, isRemoval ? 0 : time);
       this.#write(store);
     });
-    if (this.#random.chance(0.1)) store.range({ from: '', to: '', reverse: false }, 10, nothing);
+    if (this.#random.chance(0.1)) store.headers({ from: '', to: '', reverse: false }, { limit: 10 }, nothing);
   }
 
   /** Returns the keys whose durable record is older than an acknowledged write. */

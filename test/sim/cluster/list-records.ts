@@ -1,9 +1,9 @@
 import { HeaderState } from '../../../src/core/register/header-state.js';
 import type { RecordHeader, ReplicaRecord } from '../../../src/core/register/register.js';
 import { compareIn, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
-import type { RangePage, Store } from '../../../src/ports/store.js';
+import type { Done, RangePage, Store } from '../../../src/ports/store.js';
 
-/** Implements `Store.range` (src/ports/store.ts) over a map of records. */
+/** Returns the first records of a range. */
 export function listRecords(records: ReadonlyMap<string, ReplicaRecord>, range: KeyRange, limit: number): RangePage {
   const inOrder = [...records].filter(([key]) => isInRange(key, range)).sort(([a], [b]) => compareIn(range, a, b));
   const entries = inOrder.slice(0, limit).map(([key, record]) => ({ key, record }));
@@ -26,8 +26,12 @@ export function headerReadsOf(store: Pick<Store, 'read'>): Store['readHeaders'] 
     );
 }
 
+export interface RecordRanges {
+  range(range: KeyRange, limit: number, done: Done<RangePage>): void;
+}
+
 /** Implements `Store.headers` with a `range` that returns whole records. */
-export function headerRangesOf(store: Pick<Store, 'range'>): Store['headers'] {
+export function headerRangesOf(store: RecordRanges): Store['headers'] {
   return (range, { limit, selects }, done) =>
     store.range(range, limit, (error, page) => {
       const entries = page.entries.map(({ key, record }) => ({

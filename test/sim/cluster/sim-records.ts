@@ -4,7 +4,7 @@ import { headerOf, isDamaged } from '../../../src/core/register/damaged-record.j
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { Expiry, Store, StoreBatch } from '../../../src/ports/store.js';
 import type { Prng } from '../plan/prng.js';
-import { headerRangesOf, headerReadsOf, listRecords } from './list-records.js';
+import { headerRangesOf, headerReadsOf, listRecords, type RecordRanges } from './list-records.js';
 import { InMemoryMetadata } from './in-memory-metadata.js';
 import type { Host, Scheduler } from './scheduler.js';
 
@@ -76,12 +76,12 @@ export class SimRecords {
       this.#changes.push({ apply, done });
       if (this.#changes.length === 1) this.#writeNext(host);
     };
-    const reads: Pick<Store, 'read' | 'range'> = {
+    const reads: Pick<Store, 'read'> & RecordRanges = {
       read: (keys, done) => answer(done, () => keys.map((key) => this.#records.get(key))),
       range: (range, limit, done) => answer(done, () => listRecords(this.#records, range, limit)),
     };
     return {
-      ...reads,
+      read: reads.read,
       readHeaders: headerReadsOf(reads),
       headers: headerRangesOf(reads),
       write: (batch, done) => change(() => this.#write(batch), done),
