@@ -63,6 +63,8 @@ export interface BenchOptions {
   readonly steps?: readonly StepName[] | undefined;
   /** The folder in which `capacity` keeps its filled clusters for later runs. */
   readonly data?: string;
+  /** The calls per second under which `capacity` times an operation. */
+  readonly rate?: number;
   /** The time limit of each step of `capacity`, in seconds. */
   readonly timeout?: number;
   /** Path of another checkout to compare with this one. */
@@ -250,6 +252,11 @@ function withModes(command: Command): Command {
     .option('--capacity', 'measure storage and routine operations with gigabytes of data (Linux)')
     .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')
     .option('--sizes <numbers>', 'with --capacity: key counts (default: 200000,2000000)', listOf(integer(1, KEYS_MAX)))
+    .option(
+      '--rate <number>',
+      'with --capacity: calls per second during an operation (default: 1000)',
+      integer(1, 100_000),
+    )
     .option('--data <folder>', 'with --capacity: keep the filled clusters here, and reuse them')
     .option('--timeout <seconds>', 'with --capacity: time limit of each step (default: 900)', number(0.01, 86_400))
     .option('--rounds <number>', 'repetitions of each measurement in a comparison', integer(1, ROUNDS_MAX), 5)

@@ -44,6 +44,7 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--capacity': {
     flags: [
       '--sizes',
+      '--rate',
       '--value-bytes',
       '--only',
       '--data',

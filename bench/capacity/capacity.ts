@@ -26,11 +26,12 @@ import {
 
 const PROGRAM = fileURLToPath(new URL('./step-program.js', import.meta.url));
 const SIZES = [200_000, 2_000_000];
+const CALLS_PER_SECOND = 1_000;
 const TIMEOUT_SECONDS = 900;
 
 type CapacityOptions = Pick<
   BenchOptions,
-  'sizes' | 'steps' | 'data' | 'timeout' | 'baseline' | 'seconds' | 'seed' | 'selection'
+  'sizes' | 'steps' | 'data' | 'timeout' | 'baseline' | 'seconds' | 'seed' | 'rate' | 'selection'
 >;
 
 interface Capacity {
@@ -112,7 +113,7 @@ class CapacityRun {
 
   /** `keys` is less than `size` if the inserts ran out of time. */
   async #run(step: StepName, size: number, keys: number): Promise<void> {
-    const { seconds, seed, baseline, timeout = TIMEOUT_SECONDS } = this.options;
+    const { seconds, seed, baseline, rate = CALLS_PER_SECOND, timeout = TIMEOUT_SECONDS } = this.options;
     const scratch = join(this.temporary, `${step}-${size}`);
     const timeoutMs = Math.round(timeout * 1_000);
     const plan: StepPlan = {
@@ -122,6 +123,7 @@ class CapacityRun {
       data: this.#folder(size),
       scratch,
       backup: this.#backup,
+      rate,
       seconds,
       timeoutMs,
       seed,

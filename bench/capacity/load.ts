@@ -13,7 +13,6 @@ import { DEFAULT_VALUE_BYTES, type StepContext } from '../load/capacity-step.js'
 export const BULK = { timeoutMs: 30_000 };
 
 const PROGRESS_MS = 15_000;
-const CALLS_PER_SECOND = 1_000;
 const PUT_SHARE = 0.2;
 const FAILURE_LOG_MS = 2_000;
 const TICK_MS = 10;
@@ -60,7 +59,7 @@ export async function awaitTrees(cluster: LocalCluster): Promise<void> {
 /** Runs `work` under an open-loop load that starts twice `seconds` earlier, and reports the calls that failed. */
 export async function underLoad(
   client: Client,
-  { keys, valueBytes, seed, seconds, report }: StepContext,
+  { keys, valueBytes, seed, rate, seconds, report }: StepContext,
   work: () => Promise<void>,
 ): Promise<void> {
   const hasOwnKeys = valueBytes > LOAD_VALUE_BYTES_MAX;
@@ -88,7 +87,7 @@ export async function underLoad(
   };
   const beganMs = performance.now();
   const timer = setInterval(() => {
-    const due = ((performance.now() - beganMs) * CALLS_PER_SECOND) / 1_000;
+    const due = ((performance.now() - beganMs) * rate) / 1_000;
     for (; started < due; started += 1) void call(random.below(keys));
   }, TICK_MS);
   try {

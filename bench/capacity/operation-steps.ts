@@ -8,7 +8,7 @@ import { readinessAt } from '../../cluster/processes/readiness.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import type { Client } from '../../src/index.js';
 import { runCommand, startCommand } from '../command-process.js';
-import { IncompressibleValues, SCATTERED_PREFIX, scatteredKey } from '../load/random-data.js';
+import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
 import { copyCluster } from './data-folder.js';
 import { awaitTrees, BULK, checkedGet, forEachIndex, underLoad } from './load.js';
 import { withPeakMemory } from './node-usage.js';
@@ -67,8 +67,8 @@ export async function restore(context: StepContext): Promise<void> {
     const check = (at: number): Promise<void> =>
       checkedGet(client, Math.floor((at * keys) / CHECKED_KEYS), valueBytes, BULK);
     await forEachIndex(CHECKED_KEYS, check, { valueBytes });
-    const counted = await client.count({ prefix: SCATTERED_PREFIX });
-    if (counted !== keys) throw new Error(`The restored cluster has ${counted} keys.`);
+    for (const { report: node } of await (await cluster.admin()).status())
+      if ((node?.keys ?? 0) < keys) throw new Error(`A restored node has only ${node?.keys} keys.`);
   });
 }
 

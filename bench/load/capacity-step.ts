@@ -31,6 +31,8 @@ export interface StepPlan {
   readonly scratch: string;
   /** The backup of `data`, which exists once a step has completed it. */
   readonly backup: string;
+  /** The calls per second of the load during an operation. */
+  readonly rate: number;
   readonly seconds: number;
   readonly timeoutMs: number;
   readonly seed: number;
