@@ -25,7 +25,10 @@ export function startCommand(...args: readonly string[]): StartedCommand {
   const running = promisify(execFile)(process.execPath, [CLI, ...args]);
   const [cleanup, pid] = [new OrphanCleanup(undefined), running.child.pid!];
   cleanup.watch({ pid, onExit: (run) => running.child.once('exit', run) });
-  return { pid, input: running.child.stdin!, ended: running.finally(() => cleanup.finish()) };
+  const ended = Promise.allSettled([running])
+    .then(() => cleanup.finish())
+    .then(() => running);
+  return { pid, input: running.child.stdin!, ended };
 }
 
 /** A long-lived server command. */

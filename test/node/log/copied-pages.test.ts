@@ -11,13 +11,21 @@ const pageOf = (keys: readonly string[], record = recordOf({}, 5)): StreamedReco
   keys.map((key) => ({ key, ...record }));
 
 /** Returns the keys that were left to the caller. */
-function copy(machine: Machine, page: readonly StreamedRecord[], mayCreate: (key: string) => boolean = always): string[] {
-  return machine.until((done) => machine.replica.bulk.write(page, mayCreate, (left) => done(left.map(({ key }) => key))));
+function copy(
+  machine: Machine,
+  page: readonly StreamedRecord[],
+  mayCreate: (key: string) => boolean = always,
+): string[] {
+  return machine.until((done) =>
+    machine.replica.bulk.write(page, mayCreate, (left) => done(left.map(({ key }) => key))),
+  );
 }
 
 function indexed(machine: Machine): string[] {
   return machine.until((done) =>
-    machine.store.metadata('place', '', '', 1e6, (_, found) => done(found.map(({ name }) => keyOfLeafIndexName(name)).sort())),
+    machine.store.metadata('place', '', '', 1e6, (_, found) =>
+      done(found.map(({ name }) => keyOfLeafIndexName(name)).sort()),
+    ),
   );
 }
 
@@ -36,7 +44,13 @@ test('a copied page replaces no record, and leaves newer ones to the caller', (t
   machine.put(['promised'], promiseOnly).restart();
   machine.put(['cached'], recordOf({}, 6));
   const page = pageOf(['absent', 'cached', 'newer', 'older', 'promised', 'refused', 'twice', 'twice']);
-  t.deepEqual(copy(machine, page, (key) => key !== 'refused').sort(), ['cached', 'older', 'promised', 'refused', 'twice']);
+  t.deepEqual(copy(machine, page, (key) => key !== 'refused').sort(), [
+    'cached',
+    'older',
+    'promised',
+    'refused',
+    'twice',
+  ]);
   t.deepEqual(indexed(machine), ['absent', 'cached', 'newer', 'older', 'twice']);
   t.deepEqual(machine.disk.synced('newer')!.accepted, recordOf({}, 6).accepted);
 });

@@ -159,4 +159,3 @@ export class Machine {
     return this.found(keys);
   }
 }
-
