@@ -12,6 +12,9 @@ interface StreamSourceDeps {
   readonly trees: MerkleIndex;
 }
 
+/** The store ends a page only after the size limit. Sending that last record saves reading it again for the next page. */
+const PAGE_TOLERANCE = 1.25;
+
 export function answerStream(
   { ring, store, trees }: StreamSourceDeps,
   { groups, after, limit, bytesMax }: Extract<RepairRequest, { readonly kind: 'stream' }>,
@@ -32,7 +35,7 @@ export function answerStream(
       if (record?.state?.isDamaged === false) {
         const { accepted, state, maxOpTime } = record;
         bytes += transferBytes(key, record);
-        if (bytes > bytesMax && records.length > 0) break;
+        if (bytes > PAGE_TOLERANCE * bytesMax && records.length > 0) break;
         records.push({ key, accepted, state, maxOpTime });
       }
       scanned += 1;
