@@ -16,7 +16,7 @@ const TRIPPED_BY: Readonly<Record<Invariant, readonly [mutant: string, scenario:
   'state-has-ballot': ['a promise that drops the state', 'D1'],
   'purge-removes-only-tombstones': ['a tombstone collected with its intent', 'S8'],
   'floor-covers-purged-record': ['tombstones purged without raising the ballot floor', 'D3'],
-  'floor-never-decreases': ["a peer's lower ballot floor adopted", 'purge after a stream'],
+  'floor-never-decreases': ["a peer's lower ballot floor adopted", 'lower floor'],
   'wal-appends-in-sequence': ['a WAL position skipped', 'D1'],
   'commit-is-in-wal': ['a write answered before its entry is durable', 'log ahead of its store'],
   'checkpoint-is-within-wal': ['a checkpoint ahead of the WAL', 'saved indexes'],
