@@ -3,6 +3,7 @@ import test from 'ava';
 import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
 import type { Plan } from './plan/plan.js';
 import { runPlan, type RunResult } from './run-plan.js';
+import { withTransactions } from './transactions/draw-transaction-plan.js';
 
 /** Runs a seed whose bug needs the schedule that it has without scanning clients and forwarded writes. */
 function runWithoutScans(plan: Plan): RunResult {
@@ -135,4 +136,8 @@ test('the checker exempts a write at ONE whose only copy is on a node removed wh
 
 test('a node that is removed and added again includes its old membership record in its Merkle tree', (t) => {
   t.is(runPlan(drawMemberPlan(83_300_277)).violation, undefined);
+});
+
+test('a commit that only checks keys does not fail definitely while its decision may be in flight', (t) => {
+  t.is(runPlan(withTransactions(drawPlan(6_620_005))).violation, undefined);
 });

@@ -281,7 +281,8 @@ export abstract class Attempts {
     }
     const failure = reply as ErrorReply;
     if (failure.error.definite) return this.#giveUp(locked, failure);
-    this.mayHaveCommitted ||= locked.entry.writes.length > 0;
+    // A commit that only checks keys has an outcome too, which a later look-up would report.
+    this.mayHaveCommitted ||= !this.isReadOnly;
     this.#failures += 1;
     if (this.#failures < FAILURES_MAX) this.#commit(locked);
     else this.#giveUp(locked, failure);
