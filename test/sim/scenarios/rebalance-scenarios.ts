@@ -249,7 +249,8 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       run 300ms
       k: collect x via n1                   => collected
       heal
-      run 9s
+      run until epoch 5
+      run 300ms                                               # anti-entropy has not repaired the key yet
       members                               => n1 voting, n2 voting, n4 voting
       r: get x at ALL via n4                => absent quorum
     `,
