@@ -199,4 +199,19 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       r: get x via n2                       => 1 linearizable
     `,
   },
+  {
+    name: 'lower floor',
+    title: 'a node keeps its ballot floor when it catches up with a peer that has purged nothing',
+    text: `
+      nodes 4
+      z: put x 1 at ALL via n1              => ok linearizable
+      d: delete x at ALL via n1             => ok linearizable
+      run 300ms
+      k: collect x via n1                   => collected
+      crash n1
+      start n1
+      run 2s
+      r: get x at ALL via n1                => absent linearizable
+    `,
+  },
 ];
