@@ -23,7 +23,6 @@ import type { Log } from '../../ports/log.js';
 import { configured } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
 import { waitForStopSignal } from '../stop-signals.js';
-import { optimizeGradually } from './gradual-optimization.js';
 import { letHeapGrow } from './heap-growth.js';
 import { NodeAssembly } from './node-assembly.js';
 import { openNodeRedisEndpoint } from './node-redis-endpoint.js';
@@ -100,7 +99,6 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);
   const closeRedis = openNodeRedisEndpoint(cluster, node, () => assembly.pipes, tls, log);
   fitToMemory(log);
-  optimizeGradually();
   const ended = Promise.race([stopRequest, removed]).then(async (reason) => {
     log.info({ reason }, 'The node is stopping');
     await closeRedis();
