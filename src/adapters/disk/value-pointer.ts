@@ -8,11 +8,12 @@
  * The header is the record without its content, so a node keeps its ballots if the entry is damaged. The checksum covers
  * the key and all other bytes of the pointer.
  */
+import { crc32 } from 'node:zlib';
 import { headerOf } from '../../core/register/damaged-record.js';
 import { readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
 import { HeaderState } from '../../core/register/header-state.js';
 import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
-import { crc32OfBytes, crc32OfText } from './crc32.js';
+import { crc32OfBytes } from './crc32.js';
 import { checksumInRecord, recordCodec } from './record-codec.js';
 import { damagedRecord } from './store-failures.js';
 import { recordOfEntry, type EntryLocation } from './value-entry.js';
@@ -146,6 +147,6 @@ function begin(marker: number, { file, offset, length, recordBytes }: EntryLocat
 }
 
 function checksumOf(key: string, pointer: Uint8Array): number {
-  const ofLocation = crc32OfBytes(pointer, 0, CHECKSUM_AT, crc32OfText(key));
+  const ofLocation = crc32OfBytes(pointer, 0, CHECKSUM_AT, crc32(key));
   return crc32OfBytes(pointer, RECORD_CHECKSUM_AT, pointer.length, ofLocation);
 }

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
-import { crc32OfBytes, crc32OfText } from '../../../src/adapters/disk/crc32.js';
+import { crc32OfBytes } from '../../../src/adapters/disk/crc32.js';
 import { openLevelStore } from '../../../src/adapters/disk/level-store.js';
 import { LISTED_BYTES_MAX } from '../../../src/core/defaults.js';
 import { isDamaged } from '../../../src/core/register/damaged-record.js';
 import { plainHeader } from '../../conformance/headers.js';
-import { oddKeys, recordOf } from '../../conformance/records.js';
+import { recordOf } from '../../conformance/records.js';
 import { EVERYTHING, headers, read, readHeaders, write } from '../../conformance/store-calls.js';
 
 const KEYS = Array.from({ length: 60 }, (_, index) => `k${10 + index}`);
@@ -73,5 +73,4 @@ test("the checksums of short inputs equal zlib's", (t) => {
     const [start, previous] = [end % 8, crc32(String(end))];
     t.is(crc32OfBytes(bytes, start, end, previous), crc32(bytes.subarray(start, end), previous));
   }
-  for (const text of ['', 'a\u0080', 'a\ud800', ...oddKeys]) t.is(crc32OfText(text), crc32(text));
 });
