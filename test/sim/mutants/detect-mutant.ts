@@ -2,6 +2,7 @@
  * Runs scenarios and seeds to detect a planted bug. This module is loaded with patched imports (see
  * planted-imports.ts).
  */
+import { checkBackupReads } from '../backup/backup-read-run.js';
 import { describeError } from '../checkers/violation.js';
 import { drawPlan } from '../plan/draw-plan.js';
 import { checkBallotsAfterClockRollback, checkBallotsAcrossProcesses } from '../cluster/ballot-uniqueness.js';
@@ -37,6 +38,7 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only, fir
   const failures = new Map<string, string | undefined>();
   for (const { name, text } of SCENARIOS) if (isAsked(name)) failures.set(name, failureOf(text));
   if (isAsked('enabling')) failures.set('enabling', errorOf(checkEnabling));
+  if (isAsked('backup reads')) failures.set('backup reads', errorOf(checkBackupReads));
   for (const [title, check] of Object.entries(RETAINED_CHECKS)) if (isAsked(title)) failures.set(title, errorOf(check));
   const directed = [...failures.keys()].filter((name) => failures.get(name) !== undefined);
   if (isAsked('D10') && (checkBallotsAcrossProcesses() ?? checkBallotsAfterClockRollback()) !== undefined)

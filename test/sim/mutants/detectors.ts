@@ -23,6 +23,8 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a transaction run before transactions are enabled': 'enabling',
   'an empty disk taken for a new cluster': 'enabling',
   'transactions disabled by an accepted loss': 'enabling',
+  'a backup that takes a record without the listed ballot': 'backup reads',
+  'a backup that omits disputed keys': 'backup reads',
   'promise not synced': 'promise',
   'maxOpTime left out when adopting an LWW state': 'retry after an LWW overwrite',
   'maxOpTime left out of the floor': 'resent write after a purge',

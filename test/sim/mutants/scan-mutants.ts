@@ -3,6 +3,18 @@ import type { Mutant } from './mutant.js';
 
 export const SCAN_MUTANTS: readonly Mutant[] = [
   {
+    name: 'a backup that takes a record without the listed ballot',
+    file: 'node/scan/agreed-records',
+    find: 'listed === ballotText(record.accepted)',
+    by: 'true',
+  },
+  {
+    name: 'a backup that omits disputed keys',
+    file: 'node/scan/agreed-ballots',
+    find: "status === 'deleted' ||",
+    by: "status !== 'live' ||",
+  },
+  {
     name: 'a digest accepted without comparing it',
     file: 'core/scan/range-digest',
     find: 'a.every((word, index) => word === b[index])',
