@@ -4,6 +4,7 @@
  */
 import snappy from 'snappyjs';
 import { BYTE_KEYS, type LevelDatabase } from './level-database.js';
+import { reportNativeGarbage } from './native-garbage.js';
 
 export interface ByteRange {
   readonly from: Buffer;
@@ -72,6 +73,7 @@ export async function estimateGarbage(
       return { diskBytes, liveBytes: Math.max(liveBytes, diskBytes * Math.min(1, liveBytes / sampled)) };
     }
   } finally {
+    reportNativeGarbage(STEP_BYTES);
     await iterator.close();
   }
 }

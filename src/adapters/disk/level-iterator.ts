@@ -4,6 +4,11 @@
  * stops at a limit.
  */
 import type { LevelDatabase } from './level-database.js';
+import { reportNativeGarbage } from './native-garbage.js';
+
+/** The approximate native sizes of an empty iterator, and of an entry without its key and value. */
+const ITERATOR_BYTES = 4096;
+const ENTRY_BYTES = 96;
 
 export type Bounds = { readonly lt: string; readonly reverse?: boolean } & (
   | { readonly gt: string }
@@ -37,8 +42,16 @@ export async function readEntries(
       iterator.seek(bounds.lt);
       await native._nextv(1);
     }
+    reportNativeGarbage(retainedBytes(entries, isCut));
     return { entries, isCut };
   } finally {
     await iterator.close();
   }
+}
+
+/** classic-level keeps the entries of an iterator's last read until it is garbage collected, even if it is closed. */
+function retainedBytes(entries: readonly Entry[], isCut: boolean): number {
+  let bytes = ITERATOR_BYTES + entries.length * ENTRY_BYTES;
+  if (!isCut) for (const [key, value] of entries) bytes += key.length + value.length;
+  return bytes;
 }
