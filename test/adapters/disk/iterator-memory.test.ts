@@ -17,14 +17,15 @@ test('a long scan does not accumulate closed iterators, which hold their pages i
   for (let index = 0; index < 32; index += 1) await database.put(`${index}`.padEnd(32 * 1024, 'k'), new Uint8Array(0));
   let [uncollected, most] = [0, 0];
   const registry = new FinalizationRegistry(() => (uncollected -= 1));
-  const observed = {
+  const open = database.iterator.bind(database);
+  const observed = Object.assign(database, {
     iterator: (options: object) => {
-      const iterator = database.iterator(options);
+      const iterator = open(options);
       registry.register(iterator, undefined);
       most = Math.max(most, (uncollected += 1));
       return iterator;
     },
-  } as LevelDatabase;
+  });
   for (let page = 0; page < PAGES; page += 1) await readEntries(observed, { gte: '0', lt: 'a' }, 32);
   t.log(`at most ${most} iterators were uncollected`);
   t.true(most < PAGES / 3);
