@@ -4,7 +4,7 @@ import { launchCluster, START_CLUSTER, type StartClusterOptions } from '../clust
 import { LocalCluster, type LaunchedCluster } from '../cluster/local-cluster.js';
 import { processState } from '../cluster/processes/process-state.js';
 import { MAP_ADDRESS, type AddressMappingOption } from '../src/adapters/grpc/address-mapping.js';
-import { checkOptions, type OptionNames } from '../src/core/option-names.js';
+import { checkOptions, type OptionNames } from '../src/core/options/option-names.js';
 import type { Client, ConnectOptions } from '../src/index.js';
 import { ChaosControls } from './chaos-controls.js';
 import { confirmed, type ChaosTarget, type Fault, type Processes, type TargetNode } from './faults/fault.js';

@@ -11,7 +11,7 @@ import { isTransactional, keysOf, pairOperations, withoutWeakVersion, type Opera
 import { checkReceipts, type DurableCopies } from './checkers/receipts.js';
 import { checkMonotonicReads, checkReadYourWrites } from './checkers/session-guarantees.js';
 import { checkSuccessors, checkVersionValues } from './checkers/version-values.js';
-import { checkOptions, type OptionNames } from '../src/core/option-names.js';
+import { checkOptions, type OptionNames } from '../src/core/options/option-names.js';
 import type { Outcome, Verdict } from './checkers/verdict.js';
 import type { HistoryEvent } from './history.js';
 

@@ -2,7 +2,7 @@
 import type { Client } from '../src/client/client.js';
 import { Collection } from '../src/client/collections/collection.js';
 import { deletePrefix } from '../src/client/scan/delete-prefix.js';
-import { checkOptions, type OptionNames } from '../src/core/option-names.js';
+import { checkOptions, type OptionNames } from '../src/core/options/option-names.js';
 import type { HistoryEvent } from './history.js';
 import { HistoryWriter } from './history-writer.js';
 import { historyTap } from './recording/history-tap.js';

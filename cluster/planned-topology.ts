@@ -1,13 +1,13 @@
 /** Builds the topology (node IDs, addresses and settings) of a cluster whose nodes all run on this machine. */
 import type { ClientLimit } from '../src/core/limits/token-bucket.js';
-import { checked } from '../src/core/limits/numeric-options.js';
+import { checked } from '../src/core/options/numeric-options.js';
 import { parseTopology, type NodeTopology, type TlsFiles, type Topology } from '../src/core/cluster-file/topology.js';
 import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../src/core/defaults.js';
 import type { MemberChange } from '../src/core/members/rebalance-plan.js';
 import type { Policy } from '../src/core/policy.js';
 import { invalidArgument } from '../src/core/errors.js';
 import { formatAddress, hostOf, parseAddress } from '../src/core/cluster-file/address.js';
-import { isLoopback } from '../src/core/insecure-bind.js';
+import { isLoopback } from '../src/core/access/insecure-bind.js';
 import { checkZones, refuseOtherZones, zoneAt, zoneOfNewNode } from './planned-zones.js';
 import { zoneOf } from '../src/core/placement/zones.js';
 

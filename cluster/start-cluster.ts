@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, realpath } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { TlsFiles, Topology } from '../src/core/cluster-file/topology.js';
-import { checkOptions, type OptionNames } from '../src/core/option-names.js';
+import { checkOptions, type OptionNames } from '../src/core/options/option-names.js';
 import type { Credentials } from '../src/ports/tls.js';
 import {
   CLUSTER_FILE,

@@ -25,7 +25,7 @@ import type { SeedNode } from './client/nodes/node-pool.js';
 import { waitForReady } from './client/wait-for-ready.js';
 import type { ClusterWatch } from './adapters/grpc/admin/cluster-watch.js';
 import { FulcrumError, permanentRefusal } from './core/errors.js';
-import { checkOptions, type OptionNames } from './core/option-names.js';
+import { checkOptions, type OptionNames } from './core/options/option-names.js';
 import type { Credentials } from './ports/tls.js';
 
 export type { Admin, Client };
@@ -166,10 +166,10 @@ export type AdminConnectOptions = Pick<ConnectOptions, 'nodes' | 'cluster' | 'tl
 export type { ChangeMembersOptions, ChangePolicyOptions, ConflictLedger, ConflictsOptions } from './client/admin.js';
 export type { Member, Members, MemberState, NodeStatus } from './client/members.js';
 export type { MemberAddress, MemberChange } from './core/members/rebalance-plan.js';
-export type { Membership } from './core/ring.js';
+export type { Membership } from './core/placement/ring.js';
 export type { ZoneStatus } from './core/members/zone-survival.js';
 export type { Zones } from './core/placement/zones.js';
-export type { Grants } from './core/permissions.js';
+export type { Grants } from './core/access/permissions.js';
 export type { NodeScrub, ScrubOptions } from './client/scrub.js';
 export type { DamageStats, ScrubStats, ScrubStep } from './core/live/damage-stats.js';
 export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport } from './ports/admin.js';

@@ -43,7 +43,7 @@ function only(sources: Sources, matches: (path: string) => boolean): Sources {
 }
 
 test('the architecture checks read the real source files', (t) => {
-  for (const path of ['src/core/ring.ts', 'test/architecture.extended.test.ts']) t.true(everything.has(path), path);
+  for (const path of ['src/core/placement/ring.ts', 'test/architecture.extended.test.ts']) t.true(everything.has(path), path);
 });
 
 test('files import only what their layer allows', (t) => {
@@ -99,8 +99,8 @@ test('no test is unconditionally skipped or marked as exclusive', (t) => {
 });
 
 test('the layer check reports an import of a higher layer', (t) => {
-  const sources = sourcesOf({ 'src/core/ring.ts': `import { Replica } from '../node/replica.js';` });
-  t.deepEqual(layerViolations(sources), ['src/core/ring.ts may not import ../node/replica.js']);
+  const sources = sourcesOf({ 'src/core/placement/ring.ts': `import { Replica } from '../node/replica.js';` });
+  t.deepEqual(layerViolations(sources), ['src/core/placement/ring.ts may not import ../node/replica.js']);
 });
 
 test('the layer check reports every form of import', (t) => {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ClientStreams } from '../../src/adapters/grpc/client-streams.js';
-import { hashText } from '../../src/core/hash.js';
+import { hashText } from '../../src/core/util/hash.js';
 import type { MeasuredProcess } from '../measure.js';
 import { decodeItems, decodeNumbers, encodeItems, BARE_PATH, KIND, kindOf, type BareItem } from './bare-frames.js';
 

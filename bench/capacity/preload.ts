@@ -5,7 +5,7 @@ import type { BackupEntry } from '../../src/adapters/backup/part-files.js';
 import { toTar } from '../../src/adapters/backup/tar.js';
 import { encodeRecord } from '../../src/adapters/disk/record-codec.js';
 import { LARGE_VALUE_BYTES_MIN } from '../../src/core/defaults.js';
-import { hashBytes } from '../../src/core/hash.js';
+import { hashBytes } from '../../src/core/util/hash.js';
 import type { Micros } from '../../src/core/register/ballot.js';
 import { OpWindow } from '../../src/core/register/op-window.js';
 import type { ReplicaRecord } from '../../src/core/register/register.js';

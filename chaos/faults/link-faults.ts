@@ -1,5 +1,5 @@
 /** Network faults. Each one adds a Toxiproxy toxic to one or more directed links. */
-import { type OptionNames, checkOptions } from '../../src/core/option-names.js';
+import { type OptionNames, checkOptions } from '../../src/core/options/option-names.js';
 import { isSamePair, type Network, type Pair, type PlacedToxic } from '../network.js';
 import type { Parties } from '../parties.js';
 import type { NewToxic } from '../toxiproxy/cluster-proxies.js';

@@ -4,7 +4,7 @@ import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeRecord } from '../../src/adapters/disk/record-codec.js';
 import { ENTRY_HEAD_BYTES, entryAt, keyEndOf, keyOfEntry, recordOfEntry } from '../../src/adapters/disk/value-entry.js';
-import { hashText } from '../../src/core/hash.js';
+import { hashText } from '../../src/core/util/hash.js';
 import { compareBallots, type Ballot } from '../../src/core/register/ballot.js';
 import type { SeededRandom } from '../measure/seeded-random.js';
 

@@ -1,7 +1,7 @@
 /** Parses the host:port addresses in API requests. Only loopback addresses are allowed. */
 import { isIPv4 } from 'node:net';
 import type { HostPort } from '../../src/core/cluster-file/address.js';
-import { isLoopback } from '../../src/core/insecure-bind.js';
+import { isLoopback } from '../../src/core/access/insecure-bind.js';
 import { ApiError } from './requests.js';
 
 const LOOPBACK_NAMES: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 /** Runs the embedded Toxiproxy server as a separate process, so that a busy test does not delay traffic. */
 import { parseArgs } from 'node:util';
-import { exposureProblem, exposureWarning } from '../../src/core/insecure-bind.js';
+import { exposureProblem, exposureWarning } from '../../src/core/access/insecure-bind.js';
 import { startProxyServer } from './server.js';
 
 const { values } = parseArgs({

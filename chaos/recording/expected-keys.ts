@@ -1,5 +1,5 @@
 /** Tracks the keys of a history whose absence from a scan tells the checkers something. */
-import { mayBeLockQueue } from '../../src/core/lock-queue.js';
+import { mayBeLockQueue } from '../../src/core/requests/lock-queue.js';
 import { compareIn, isInRange, type KeyRange } from '../../src/core/scan/key-range.js';
 import type { HistoryEvent } from '../history.js';
 import { isTransactional } from '../checkers/operation.js';

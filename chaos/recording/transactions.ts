@@ -6,7 +6,7 @@ import { FulcrumError } from '../../src/core/errors.js';
 import { isAddition } from '../../src/core/register/counter.js';
 import { KEEP_EXPIRY } from '../../src/core/register/operation.js';
 import { formatVersion } from '../../src/core/register/version.js';
-import type { MutateReply, PageReply, Reply } from '../../src/core/request.js';
+import type { MutateReply, PageReply, Reply } from '../../src/core/requests/request.js';
 import { formatTransactionHandle } from '../../src/core/transaction/transaction-handle.js';
 import { snapshotIn, sumsByKey } from '../../src/core/transaction/transaction-replies.js';
 import type { TransactionItem } from '../../src/core/register/transaction.js';

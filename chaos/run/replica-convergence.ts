@@ -1,6 +1,6 @@
 /** Reads each replica separately and waits for the replicas to converge. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Ring } from '../../src/core/ring.js';
+import { Ring } from '../../src/core/placement/ring.js';
 import type { Client } from '../../src/client/client.js';
 import { checkConvergence, type ReplicaDump, type ReplicaRecord } from '../checkers/convergence.js';
 import type { HistoryEvent } from '../history.js';

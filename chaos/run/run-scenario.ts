@@ -2,7 +2,7 @@
 import { nodesMatching } from '../../cluster/node-selection.js';
 import type { Client } from '../../src/client/client.js';
 import type { Level } from '../../src/core/level.js';
-import { checkOptions, type OptionNames } from '../../src/core/option-names.js';
+import { checkOptions, type OptionNames } from '../../src/core/options/option-names.js';
 import type { Policy } from '../../src/core/policy.js';
 import { check, undecidedIf, withVerdict, type CheckResult } from '../check.js';
 import { checkCounters } from '../checkers/counters.js';

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { selectNodes } from '../../cluster/node-selection.js';
 import { messageOf } from '../../src/core/errors.js';
-import { unreachedText } from '../../src/core/policy-agreement.js';
+import { unreachedText } from '../../src/core/live/policy-agreement.js';
 import { ChaosCluster } from '../chaos-cluster.js';
 import { flipBits } from '../faults/bit-flips.js';
 import { loseDisk, rollbackDisk } from '../faults/disk-losses.js';

@@ -1,6 +1,6 @@
 /** Reads and writes newline-delimited JSON (NDJSON) for import, export and history files. */
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
-import { toJson } from '../core/json-value.js';
+import { toJson } from '../core/values/json-value.js';
 
 export interface Line {
   /** Line number, starting at 1. */

@@ -2,10 +2,10 @@
 import { snapshot } from './calls/copy-arguments.js';
 import { compareKeys } from '../core/scan/key-range.js';
 import { FulcrumError, isAccessDenied, retryableRefusal } from '../core/errors.js';
-import { checkOptions, type OptionNames } from '../core/option-names.js';
+import { checkOptions, type OptionNames } from '../core/options/option-names.js';
 import type { AcceptedLoss, MemberChange } from '../core/members/rebalance-plan.js';
 import type { Policy } from '../core/policy.js';
-import type { Grants } from '../core/permissions.js';
+import type { Grants } from '../core/access/permissions.js';
 import type { UserChange } from '../ports/access.js';
 import type { Clock } from '../ports/clock.js';
 import type { AdminCalls, NodeReport, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';

@@ -4,7 +4,7 @@ import { OPERATION_LIFETIME_MS } from '../core/defaults.js';
 import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
-import type { ErrorReply, Reply, Request } from '../core/request.js';
+import type { ErrorReply, Reply, Request } from '../core/requests/request.js';
 import type { AsyncContext } from '../ports/async-contexts.js';
 import type { PipeRequest } from '../ports/pipe.js';
 import type { ClusterClock } from './cluster-clock.js';
@@ -13,7 +13,7 @@ import type { CircuitBreaker, Lease } from './resilience/circuit-breaker.js';
 import type { CallObserver } from './telemetry.js';
 import type { TrafficClass } from './resilience/fair-queue.js';
 import type { LoadScore } from './resilience/load-score.js';
-import { incrementUnsupported, scanUnsupported } from '../core/refusals.js';
+import { incrementUnsupported, scanUnsupported } from '../core/requests/refusals.js';
 
 /**
  * The life cycle of a call.

@@ -1,6 +1,6 @@
 import type { Level } from '../core/level.js';
-import { checkOptions } from '../core/option-names.js';
-import type { ValueReply } from '../core/request.js';
+import { checkOptions } from '../core/options/option-names.js';
+import type { ValueReply } from '../core/requests/request.js';
 import { NO_CONTEXTS, type AsyncContexts } from '../ports/async-contexts.js';
 import type { CallStacks } from '../ports/call-stacks.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
@@ -43,7 +43,7 @@ import { cacheInvalidator } from './watch/cache-invalidation.js';
 import type { KeyListener } from './watch/key-listener.js';
 import { Watches } from './watch/watches.js';
 import type { WatchOptions } from './watch/watch-options.js';
-import type { Warn } from '../core/warnings.js';
+import type { Warn } from '../core/options/warnings.js';
 import { deletePrefix, type DeletePrefixOptions, type DeletePrefixResult } from './scan/delete-prefix.js';
 
 const ANY_LEVEL = {};

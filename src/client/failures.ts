@@ -1,5 +1,5 @@
 /** Builds the errors of failed attempts and derives the final error of a call from them. */
-import { exponentialBackoffMs } from '../core/backoff.js';
+import { exponentialBackoffMs } from '../core/util/backoff.js';
 import {
   FulcrumError,
   invalidArgument,
@@ -8,9 +8,9 @@ import {
   withoutFinalPeriod,
   type ErrorCode,
 } from '../core/errors.js';
-import { causeOnly, withoutNestedClaim } from '../core/nested-failure.js';
+import { causeOnly, withoutNestedClaim } from '../core/requests/nested-failure.js';
 import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
-import type { ErrorReply } from '../core/request.js';
+import type { ErrorReply } from '../core/requests/request.js';
 
 /** The fields of a call that determine its error. */
 export interface CallSummary {

@@ -1,5 +1,5 @@
 /** The client's read and write methods, for single keys and batches. */
-import { checkOptions } from '../core/option-names.js';
+import { checkOptions } from '../core/options/option-names.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
 import { deleteMany, getMany, putMany, type Entry } from './calls/batch.js';
 import type { Waiter } from './calls/calls.js';
@@ -37,7 +37,7 @@ import { resolveOpId } from './update/idempotent-update.js';
 import type { UpdateContext } from './update/key-requests.js';
 import type { Change, UpdateResult } from './update/types.js';
 import { Updater } from './update/updater.js';
-import type { Warn } from '../core/warnings.js';
+import type { Warn } from '../core/options/warnings.js';
 import type { PutRow } from './calls/put-entry.js';
 import { Incrementer } from './increment/incrementer.js';
 

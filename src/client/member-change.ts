@@ -1,5 +1,5 @@
 /** Requests a membership change (join, decommission, replication factor or zones) and waits for the rebalance. */
-import { causeOnly } from '../core/nested-failure.js';
+import { causeOnly } from '../core/requests/nested-failure.js';
 import { FulcrumError, type ErrorCode } from '../core/errors.js';
 import type { LayoutChange } from '../core/members/rebalance-plan.js';
 import type { MemberReport } from '../ports/admin.js';

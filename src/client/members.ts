@@ -1,6 +1,6 @@
 /** Combines the status reports of all nodes into one view of the cluster's membership. */
 import type { Layout, LayoutChange } from '../core/members/rebalance-plan.js';
-import { Ring, type Membership } from '../core/ring.js';
+import { Ring, type Membership } from '../core/placement/ring.js';
 import { workLeft } from '../core/members/rebalance-progress.js';
 import type { MemberReport, NodeReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';

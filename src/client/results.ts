@@ -3,10 +3,10 @@ import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import { mayDiverge, type Receipt, type ReceiptShape } from '../core/receipt.js';
 import { FulcrumError, invalidArgument } from '../core/errors.js';
-import { isFound, type ErrorReply, type MutateReply, type ValueReply } from '../core/request.js';
+import { isFound, type ErrorReply, type MutateReply, type ValueReply } from '../core/requests/request.js';
 import { formatVersion } from '../core/register/version.js';
 import type { ValueCodec } from '../ports/value-codec.js';
-import { callerError } from '../core/refusals.js';
+import { callerError } from '../core/requests/refusals.js';
 
 // `Found` appears only as the checked type of conditional types, which TypeScript compares bivariantly. A plain
 // GetResult<T> therefore stays assignable to a variable that was initialized by `get`, as released programs require.

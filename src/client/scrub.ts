@@ -1,7 +1,7 @@
 /** Scrubs several nodes at the same time. */
 import { invalidArgument, type FulcrumError } from '../core/errors.js';
 import type { ScrubStep } from '../core/live/damage-stats.js';
-import { checkOptions, type OptionNames } from '../core/option-names.js';
+import { checkOptions, type OptionNames } from '../core/options/option-names.js';
 import type { AdminCalls } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
 

@@ -2,7 +2,7 @@
 import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
-import type { PolicyAgreement } from '../core/policy-agreement.js';
+import type { PolicyAgreement } from '../core/live/policy-agreement.js';
 import type { Guarantee } from '../core/receipt.js';
 import type { LevelTable } from './figure-types.js';
 

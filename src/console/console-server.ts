@@ -6,8 +6,8 @@ import { openHttpPort, connectionSecurityOf } from '../edge/http-port.js';
 import { JSON_TYPE, send } from '../edge/http-server.js';
 import { VALUE_BYTES_MAX } from '../core/defaults.js';
 import type { ErrorCode } from '../core/errors.js';
-import { parseJson } from '../core/json-value.js';
-import { isLoopback } from '../core/insecure-bind.js';
+import { parseJson } from '../core/values/json-value.js';
+import { isLoopback } from '../core/access/insecure-bind.js';
 import {
   checkControlAccess,
   checkReadAccess,

@@ -1,7 +1,7 @@
 /** Applies operator actions to the cluster and records them in the event feed. */
 import { invalidArgument } from '../core/errors.js';
 import type { Policy } from '../core/policy.js';
-import { unreachedText } from '../core/policy-agreement.js';
+import { unreachedText } from '../core/live/policy-agreement.js';
 import type { Control, ProcessAction, ZoneControl } from './api.js';
 import type { PendingActions } from './cluster-monitor.js';
 import type { EventFeed } from './event-feed.js';

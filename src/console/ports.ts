@@ -2,7 +2,7 @@
 import type { ClusterLive } from '../core/live/cluster-stats.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
-import type { PolicyAgreement } from '../core/policy-agreement.js';
+import type { PolicyAgreement } from '../core/live/policy-agreement.js';
 import type { Receipt } from '../core/receipt.js';
 import type { Timer } from '../ports/clock.js';
 import type { CanaryVerdict, ConflictView, NodeDisplayState, NodeUsage } from './api.js';

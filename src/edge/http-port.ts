@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server, 
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { createServer as createFront, type Server as TcpServer, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { isLoopback } from '../core/insecure-bind.js';
+import { isLoopback } from '../core/access/insecure-bind.js';
 import type { Tls } from '../ports/tls.js';
 import { close, listen } from './http-server.js';
 import { certificateOf, routeByFirstByte, startCertificateReload } from './tls-detection.js';

@@ -3,17 +3,17 @@ import { ATTEMPT_TIMEOUT_MS, CLOCK_BOUND_MS } from '../core/defaults.js';
 import { scaledTimeoutMs } from '../core/limits/scaled-timeout.js';
 import { ReceiptShapes } from '../core/receipt.js';
 import { BallotGenerator } from '../core/register/hlc.js';
-import type { Ring } from '../core/ring.js';
+import type { Ring } from '../core/placement/ring.js';
 import { UNLIMITED_SPACE } from '../ports/disk-space.js';
 import type { NodeOptions } from './node-options.js';
 import type { PeerWalPositions } from './peers/peer-wal-positions.js';
 import { PeerLinks } from './peers/peer-links.js';
 import { peerPositionsEntry } from './replica/persistent-metadata.js';
 import { Replica } from './replica/replica.js';
-import type { Admission } from './requests/load-shedding.js';
-import { FirstWrites } from './requests/first-writes.js';
+import type { Admission } from './admission/load-shedding.js';
+import { FirstWrites } from './writes/first-writes.js';
 import { KeyQueue } from './requests/key-queue.js';
-import { OwnerWriteBatch } from './requests/owner-write-batch.js';
+import { OwnerWriteBatch } from './writes/owner-write-batch.js';
 import { PrepareQuorums } from './requests/prepare-quorums.js';
 import { RequestBatcher } from './requests/request-batch.js';
 import { CallsInProgress, type CoordinatorContext } from './requests/coordinator-context.js';
@@ -21,7 +21,7 @@ import { UncommittedWrites } from './requests/uncommitted-writes.js';
 import { SpacePolicy } from './replica/space-policy.js';
 import { IntentWaits } from './transaction/intent-waits.js';
 import type { Kv } from '../ports/kv.js';
-import { OutcomeRetention } from './requests/outcome-retention.js';
+import { OutcomeRetention } from './idempotency/outcome-retention.js';
 
 export function createNodeContext(
   options: NodeOptions,

@@ -5,7 +5,7 @@
 import type { Micros } from '../core/register/ballot.js';
 import { FRAME_BYTES_MAX } from '../core/defaults.js';
 import { FulcrumError } from '../core/errors.js';
-import type { Reply, ValueReply } from '../core/request.js';
+import type { Reply, ValueReply } from '../core/requests/request.js';
 import type { Access, Identity } from '../ports/access.js';
 import type { Clock } from '../ports/clock.js';
 import type { Caller, Kv } from '../ports/kv.js';

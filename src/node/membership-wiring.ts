@@ -8,7 +8,7 @@ import { Rebalancer } from './members/rebalancer.js';
 import { MembershipRegister } from './members/membership-register.js';
 import type { NodeOptions } from './node-options.js';
 import type { PeerService } from './peers/peer-service.js';
-import type { BackgroundTasks } from './repair/background-tasks.js';
+import type { BackgroundTasks } from './background-tasks.js';
 import { TransactionGate } from './members/transaction-gate.js';
 
 interface MembershipWiringDeps extends Omit<

@@ -6,7 +6,7 @@ import type { MemberStatus } from '../core/members/member-status.js';
 import type { NodeState, NodeStats } from '../core/live/node-stats.js';
 import type { Layout } from '../core/members/rebalance-plan.js';
 import { lostIn, type TransactionStatus } from '../core/members/membership-config.js';
-import { attributedTo } from '../core/operation-user.js';
+import { attributedTo } from '../core/access/operation-user.js';
 import { defaultLevel, type PolicyState } from '../core/policy.js';
 import {
   isRangeRequest,
@@ -17,26 +17,26 @@ import {
   type Request,
   type ScanRequest,
   type ValueReply,
-} from '../core/request.js';
-import { Ring } from '../core/ring.js';
+} from '../core/requests/request.js';
+import { Ring } from '../core/placement/ring.js';
 import type { ChooseSlot } from '../core/transaction/slot-choice.js';
 import type { UserListVersion } from '../ports/access.js';
 import type { AdminService } from '../ports/admin.js';
 import type { Caller, Kv } from '../ports/kv.js';
 import type { Epochs } from '../ports/peers.js';
-import { Admission } from './requests/load-shedding.js';
-import { refusedChange } from './repair/policy-change.js';
-import { BackgroundTasks } from './repair/background-tasks.js';
+import { Admission } from './admission/load-shedding.js';
+import { refusedChange } from './policy/policy-change.js';
+import { BackgroundTasks } from './background-tasks.js';
 import type { Scrubber } from './repair/scrubber.js';
-import { Coordinator } from './requests/coordinator.js';
-import { LocalReadFastPath } from './requests/local-read-fast-path.js';
-import { inspectLocalCopy, listLocalConflicts, listLocalKeys } from './requests/local-listing.js';
+import { Coordinator } from './coordinator.js';
+import { LocalReadFastPath } from './reads/local-read-fast-path.js';
+import { inspectLocalCopy, listLocalConflicts, listLocalKeys } from './reads/local-listing.js';
 import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
 import { LiveStatsCollector } from './live/live-stats.js';
 import { PeerWalPositions } from './peers/peer-wal-positions.js';
 import { PendingRequest, type RequestOwner } from './requests/pending-request.js';
 import { wireMembership, type MembershipComponents } from './membership-wiring.js';
-import { readBackupRecords } from './repair/backup-reads.js';
+import { readBackupRecords } from './backup/backup-reads.js';
 import { helpsToUnlock, refusalOf, SELF, type NodeClock, type Source } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import { Readiness } from './readiness.js';
@@ -44,7 +44,7 @@ import { Shutdown } from './shutdown.js';
 import { RequestRouter } from './request-router.js';
 import { ScanService } from './scan/scan-service.js';
 import { createNodeContext } from './create-node-context.js';
-import * as refusals from '../core/refusals.js';
+import * as refusals from '../core/requests/refusals.js';
 import type { NodeOptions } from './node-options.js';
 import { visibleReply } from './requests/increment-support.js';
 import { MarkCall } from './transaction/mark-call.js';

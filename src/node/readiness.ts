@@ -6,7 +6,7 @@
 import { PROBATION_MAX_MS, RECONNECT_BACKOFF_MAX_MS, SUSPECT_AFTER_MS } from '../core/defaults.js';
 import { majority } from '../core/level.js';
 import type { NodeState } from '../core/live/node-stats.js';
-import { MEMBERSHIP_KEY } from '../core/ring.js';
+import { MEMBERSHIP_KEY } from '../core/placement/ring.js';
 import type { LoggedStore } from '../ports/store.js';
 import type { Peer } from './peers/peer.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';

@@ -1,18 +1,18 @@
 /** Decides which node coordinates an admitted request, and starts it there. */
 import type { MemberStatus } from '../core/members/member-status.js';
-import * as refusals from '../core/refusals.js';
-import type { GetRequest, MutateRequest } from '../core/request.js';
+import * as refusals from '../core/requests/refusals.js';
+import type { GetRequest, MutateRequest } from '../core/requests/request.js';
 import type { Kv } from '../ports/kv.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
-import type { Coordinator } from './requests/coordinator.js';
+import type { Coordinator } from './coordinator.js';
 import { ForwardCall } from './requests/forward-call.js';
-import { IdempotentWriteQueue } from './requests/idempotent-write-queue.js';
+import { IdempotentWriteQueue } from './idempotency/idempotent-write-queue.js';
 import { canForwardTo } from './requests/increment-support.js';
-import { KeyReservations } from './requests/key-reservations.js';
+import { KeyReservations } from './reads/key-reservations.js';
 import type { PendingRequest } from './requests/pending-request.js';
-import { readFromWrite } from './requests/read-from-write.js';
-import { WriteRouter } from './requests/write-router.js';
-import { SpaceGate } from './requests/space-gate.js';
+import { readFromWrite } from './reads/read-from-write.js';
+import { WriteRouter } from './writes/write-router.js';
+import { SpaceGate } from './admission/space-gate.js';
 import { TransactionService } from './transaction/transaction-service.js';
 import { isTentative, isTransactional } from '../core/register/operation.js';
 

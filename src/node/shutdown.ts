@@ -5,7 +5,7 @@
 import { SUSPECT_AFTER_MS, TOTAL_TIMEOUT_MS } from '../core/defaults.js';
 import type { LoggedStore } from '../ports/store.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
-import type { Admission } from './requests/load-shedding.js';
+import type { Admission } from './admission/load-shedding.js';
 
 /** How long the requests in flight may take. The rest then fail, and their clients retry them on other nodes. */
 const DRAIN_MAX_MS = TOTAL_TIMEOUT_MS;

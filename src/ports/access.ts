@@ -1,6 +1,6 @@
 /** Authentication, authorization and user management, as used by a node's servers. */
 import type { ErrorDetails } from '../core/errors.js';
-import type { Grants, Right, Users } from '../core/permissions.js';
+import type { Grants, Right, Users } from '../core/access/permissions.js';
 
 /** The credentials that a caller presents. */
 export interface PresentedCredentials {

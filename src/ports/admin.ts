@@ -2,11 +2,11 @@
 import type { DamageStats, ScrubStats, ScrubStep } from '../core/live/damage-stats.js';
 import type { NodeStats, PeerStats, RepairStats, SpaceStats } from '../core/live/node-stats.js';
 import type { LiveWatcher } from '../core/live/watchers.js';
-import type { Grants } from '../core/permissions.js';
+import type { Grants } from '../core/access/permissions.js';
 import type { UserChange } from './access.js';
 import type { Policy } from '../core/policy.js';
 import type { MemberAddress, ConfigChange } from '../core/members/rebalance-plan.js';
-import type { Membership } from '../core/ring.js';
+import type { Membership } from '../core/placement/ring.js';
 import type { MemberStatus } from '../core/members/member-status.js';
 import type { Conflict } from '../core/repair/conflict-ledger.js';
 import type { Micros } from '../core/register/ballot.js';

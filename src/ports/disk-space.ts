@@ -1,4 +1,4 @@
-import type { DiskLevel } from '../core/disk-space.js';
+import type { DiskLevel } from '../core/storage/disk-space.js';
 
 /** The space left on a node's disk. Reading it does no I/O. */
 export interface DiskSpace {

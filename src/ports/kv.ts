@@ -1,5 +1,5 @@
 import type { Identity } from './access.js';
-import type { GetRequest, Reply, Request, ValueReply } from '../core/request.js';
+import type { GetRequest, Reply, Request, ValueReply } from '../core/requests/request.js';
 
 /** The origin of a request. Only `who` is authenticated. */
 export interface Caller {

@@ -10,7 +10,7 @@ import type {
 } from '../core/register/peer-message.js';
 import type { PackedOwnerWrites } from './codecs.js';
 import type { BackgroundMessage, RepairReply } from '../core/repair/repair-message.js';
-import type { Reply, Request } from '../core/request.js';
+import type { Reply, Request } from '../core/requests/request.js';
 
 /**
  * The sender's policy and membership epochs, which let a replica reject stale requests (docs/protocol.md rules 18 and

@@ -1,7 +1,7 @@
 import type { Micros, ProcessId } from '../core/register/ballot.js';
 import type { Policy } from '../core/policy.js';
-import type { Reply, Request } from '../core/request.js';
-import type { Membership, Move } from '../core/ring.js';
+import type { Reply, Request } from '../core/requests/request.js';
+import type { Membership, Move } from '../core/placement/ring.js';
 
 /** The handshake in which a node describes itself and its cluster to a client. */
 export interface Hello extends Pick<Membership, 'zones' | 'placement'> {

@@ -5,7 +5,7 @@ import { jsonFromStored, storedFromJson } from '../../src/adapters/grpc/unary/un
 import { CodecError } from '../../src/adapters/wire/codec-error.js';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { FulcrumError } from '../../src/core/errors.js';
-import { toJson } from '../../src/core/json-value.js';
+import { toJson } from '../../src/core/values/json-value.js';
 import { decodeCursor, encodeCursor } from '../../src/core/scan/cursor.js';
 import { parseHttpDate } from '../../src/edge/gateway/http-date.js';
 import { CommandReader, ProtocolError } from '../../src/edge/redis/resp/command-reader.js';

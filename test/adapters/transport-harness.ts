@@ -13,7 +13,7 @@ import { systemClock } from '../../src/adapters/system/system-clock.js';
 import { NO_BALLOT, type Ballot } from '../../src/core/register/ballot.js';
 import type { Level } from '../../src/core/level.js';
 import type { OperationKind, ReceiptShape } from '../../src/core/receipt.js';
-import type { MutateRequest, Reply, Request } from '../../src/core/request.js';
+import type { MutateRequest, Reply, Request } from '../../src/core/requests/request.js';
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../../src/core/register/version.js';
 import { ChangeLog } from '../../src/node/watch/change-log.js';
 import { WIRE_VERSION_MAX, type ClusterVersions } from '../../src/core/wire-version.js';

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
-import { fromJson, toJson, type Json } from '../../src/core/json-value.js';
+import { fromJson, toJson, type Json } from '../../src/core/values/json-value.js';
 import { parseRecord } from '../../src/bin/importing/json-text.js';
 import { pairOf } from '../../src/bin/importing/pairs.js';
 import { Warnings } from '../../src/bin/importing/records.js';

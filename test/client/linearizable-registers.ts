@@ -1,5 +1,5 @@
 /** Backs a fake cluster with one linearizable register per key, and records each register's history. */
-import type { Reply, Request } from '../../src/core/request.js';
+import type { Reply, Request } from '../../src/core/requests/request.js';
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../../src/core/register/version.js';
 import type { FakeClock } from './fake-clock.js';
 import { RECEIPT } from '../core/receipts.js';

@@ -1,6 +1,6 @@
 /** A last-writer-wins write loses to an earlier write if its timestamp is behind the cluster's time. */
 import test from 'ava';
-import type { MutateRequest } from '../../src/core/request.js';
+import type { MutateRequest } from '../../src/core/requests/request.js';
 import { answersAfter, connected, opening, settled, createFixture, type ClientFixture } from './client-fixture.js';
 import { valueReply } from './fake-cluster.js';
 

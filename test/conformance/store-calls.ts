@@ -1,6 +1,6 @@
 /** Promise wrappers for the callback-based Store methods. */
 import { promisify } from 'node:util';
-import { keyPageOf } from '../../src/node/requests/local-listing.js';
+import { keyPageOf } from '../../src/node/reads/local-listing.js';
 import type { RecordHeader, ReplicaRecord } from '../../src/core/register/register.js';
 import type { KeyPage, KeyRange } from '../../src/core/scan/key-range.js';
 import type {

@@ -11,7 +11,7 @@ import type {
 } from '../../src/console/ports.js';
 import { clusterLive, type ClusterLive } from '../../src/core/live/cluster-stats.js';
 import { FulcrumError } from '../../src/core/errors.js';
-import { policyAgreement } from '../../src/core/policy-agreement.js';
+import { policyAgreement } from '../../src/core/live/policy-agreement.js';
 import type { Policy } from '../../src/core/policy.js';
 import type { Receipt } from '../../src/core/receipt.js';
 import type { Clock } from '../../src/ports/clock.js';

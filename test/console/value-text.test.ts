@@ -1,6 +1,6 @@
 import test from 'ava';
 import { fromValueText, previewOf, toValueText } from '../../src/console/keys/value-text.js';
-import { toJson } from '../../src/core/json-value.js';
+import { toJson } from '../../src/core/values/json-value.js';
 
 test('saving an unedited value keeps its type and content', (t) => {
   const values = [

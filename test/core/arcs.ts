@@ -1,4 +1,4 @@
-import type { Arc } from '../../src/core/ring.js';
+import type { Arc } from '../../src/core/placement/ring.js';
 
 const known = new Map<string, Arc>();
 

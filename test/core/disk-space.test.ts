@@ -1,7 +1,7 @@
 import test from 'ava';
-import { diskLevelOf, reserveBytesOf } from '../../src/core/disk-space.js';
+import { diskLevelOf, reserveBytesOf } from '../../src/core/storage/disk-space.js';
 import { FulcrumError } from '../../src/core/errors.js';
-import { diskFull, overloaded } from '../../src/core/refusals.js';
+import { diskFull, overloaded } from '../../src/core/requests/refusals.js';
 import { problemOf } from '../../src/edge/gateway/problem-details.js';
 import { replyFailure } from '../../src/edge/redis/error-replies.js';
 import { retryTransient } from '../../src/edge/redis/store/transient-retry.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { hashBytes, hashText } from '../../src/core/hash.js';
+import { hashBytes, hashText } from '../../src/core/util/hash.js';
 import { fc } from '../property-testing.js';
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { exposureWarning, isLoopback } from '../../src/core/insecure-bind.js';
+import { exposureWarning, isLoopback } from '../../src/core/access/insecure-bind.js';
 
 test('only non-loopback hosts get the plaintext warning', (t) => {
   for (const host of ['127.0.0.1', '127.1.2.3', 'localhost', '::1']) {

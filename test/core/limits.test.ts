@@ -1,7 +1,7 @@
 import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/core/defaults.js';
-import { keyProblem, utf8Length, valueProblem } from '../../src/core/limits.js';
+import { keyProblem, utf8Length, valueProblem } from '../../src/core/limits/key-value-limits.js';
 import { fc } from '../property-testing.js';
 
 const taken: readonly (readonly [string, string])[] = [

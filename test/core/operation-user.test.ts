@@ -1,7 +1,7 @@
 import test from 'ava';
-import { areOfDifferentUsers, attributedTo } from '../../src/core/operation-user.js';
+import { areOfDifferentUsers, attributedTo } from '../../src/core/access/operation-user.js';
 import { isWellFormed, type Ballot } from '../../src/core/register/ballot.js';
-import type { MutateRequest } from '../../src/core/request.js';
+import type { MutateRequest } from '../../src/core/requests/request.js';
 import { putOperation } from './register/operations.js';
 
 const operation = putOperation(1, 'v');

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { checkOptions, nearest } from '../../src/core/option-names.js';
+import { checkOptions, nearest } from '../../src/core/options/option-names.js';
 
 const NAMES = { level: true, timeoutMs: true, ttlMs: true, retryBudget: true } as const;
 

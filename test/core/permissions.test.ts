@@ -9,7 +9,7 @@ import {
   sameToken,
   userProblem,
   type Grants,
-} from '../../src/core/permissions.js';
+} from '../../src/core/access/permissions.js';
 import { compareKeys, restAfter, type KeyPage, type KeyRange } from '../../src/core/scan/key-range.js';
 import { fc } from '../property-testing.js';
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { majority } from '../../src/core/level.js';
-import { isLeaving, Ring } from '../../src/core/ring.js';
+import { isLeaving, Ring } from '../../src/core/placement/ring.js';
 import { fc } from '../property-testing.js';
 
 const keys = Array.from({ length: 5_000 }, (_, index) => `user:${index}`);

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { transactionOf } from '../../src/core/register/transaction.js';
-import { Ring } from '../../src/core/ring.js';
+import { Ring } from '../../src/core/placement/ring.js';
 import { SlotChoice } from '../../src/core/transaction/slot-choice.js';
 import { slotKey } from '../../src/core/transaction/slot.js';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { TransientMap } from '../../src/core/transient-map.js';
+import { TransientMap } from '../../src/core/util/transient-map.js';
 
 test('a transient map keeps its entries and their order while many others are added and deleted', (t) => {
   const map = new TransientMap<string, number>();

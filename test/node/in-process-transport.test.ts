@@ -1,8 +1,8 @@
 import test from 'ava';
 import { NO_BALLOT } from '../../src/core/register/ballot.js';
 import { NO_VERSION } from '../../src/core/register/version.js';
-import type { Reply } from '../../src/core/request.js';
-import type { Grants } from '../../src/core/permissions.js';
+import type { Reply } from '../../src/core/requests/request.js';
+import type { Grants } from '../../src/core/access/permissions.js';
 import { InProcessTransport } from '../../src/node/in-process-transport.js';
 import type { Access } from '../../src/ports/access.js';
 import type { PipeEvents } from '../../src/ports/pipe.js';

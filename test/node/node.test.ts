@@ -4,7 +4,7 @@ import { NO_BALLOT, sameBallot } from '../../src/core/register/ballot.js';
 import { CLOCK_BOUND_MS, IN_FLIGHT_REQUESTS_MAX } from '../../src/core/defaults.js';
 import type { KeyRange } from '../../src/core/scan/key-range.js';
 import { makeOperation } from '../../src/core/register/operation.js';
-import type { ListReply, Reply } from '../../src/core/request.js';
+import type { ListReply, Reply } from '../../src/core/requests/request.js';
 import { bytes, CLIENT, putOperation, text } from '../core/register/operations.js';
 import { TestCluster } from './test-cluster.js';
 import type { Node } from '../../src/node/node.js';

@@ -4,7 +4,7 @@
  */
 import { CLOCK_BOUND_MS, SUSPECT_AFTER_MS } from '../../src/core/defaults.js';
 import { makeOperation } from '../../src/core/register/operation.js';
-import type { Reply, Request } from '../../src/core/request.js';
+import type { Reply, Request } from '../../src/core/requests/request.js';
 import { parseVersion } from '../../src/core/register/version.js';
 import { EPOCH } from './cluster/sim-clock.js';
 import type { SimCluster } from './cluster/sim-cluster.js';

@@ -2,10 +2,10 @@
  * Runs a plan: executes the workload under faults, heals the cluster, reads the final values and checks the history.
  */
 import type { HistoryEvent } from '../../chaos/history.js';
-import type { MutateRequest, Reply } from '../../src/core/request.js';
+import type { MutateRequest, Reply } from '../../src/core/requests/request.js';
 import { makeOperation, type Expectation } from '../../src/core/register/operation.js';
 import { HEARTBEAT_MS, HINT_SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../src/core/defaults.js';
-import { Ring } from '../../src/core/ring.js';
+import { Ring } from '../../src/core/placement/ring.js';
 import { formatVersion, parseVersion } from '../../src/core/register/version.js';
 import { prefersConsistency, type Policy } from '../../src/core/policy.js';
 import { Faults } from './plan/faults.js';

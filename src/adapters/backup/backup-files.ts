@@ -1,5 +1,5 @@
 /** Produces and reads a backup as a sequence of files: the part files first, then the manifest. */
-import { isReserved } from '../../core/idempotency-record.js';
+import { isReserved } from '../../core/idempotency/idempotency-record.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
 import {

@@ -1,7 +1,7 @@
 /** Reads the records of a backup's listed keys in order, with several requests in flight. */
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
-import { isLockQueue, mayBeLockQueue } from '../../core/lock-queue.js';
-import { USERS_KEY } from '../../core/permissions.js';
+import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
+import { USERS_KEY } from '../../core/access/permissions.js';
 import type { RecordsRequest } from '../../ports/admin.js';
 import { viewRecord } from '../disk/record-codec.js';
 import type { BackupEntry } from './part-files.js';

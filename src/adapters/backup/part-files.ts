@@ -4,7 +4,7 @@
  * it.
  */
 import { createHash, subtle } from 'node:crypto';
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 import { ENTRY_HEAD_BYTES } from '../../core/log/entry.js';
 import { PayloadReader, PayloadWriter } from '../../core/log/payload.js';
 import { compress, decompress } from './part-compression.js';

@@ -1,7 +1,7 @@
 /** Finds the nodes that can serve a backup, and keeps an Admin connection to each. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAccessDenied, type FulcrumError } from '../../core/errors.js';
-import { Ring } from '../../core/ring.js';
+import { Ring } from '../../core/placement/ring.js';
 import { supportsFeature, WIRE_VERSION_MIN, type WireFeature } from '../../core/wire-version.js';
 import type { AdminCalls, NodeReport } from '../../ports/admin.js';
 

@@ -4,7 +4,7 @@ import type { Client, DseClientOptions, policies as Policies, types as Types } f
 import { formatAddress, parseAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { PIPE_RECONNECT_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
-import { timeout } from '../../core/refusals.js';
+import { timeout } from '../../core/requests/refusals.js';
 import { CONNECTING, serverFailure } from './failures.js';
 import type { CassandraConnection } from './connection-string.js';
 

@@ -1,11 +1,11 @@
 /** Presents a Cassandra keyspace to the SDK as a single node. The driver chooses the server for each request. */
-import { isReserved } from '../../core/idempotency-record.js';
+import { isReserved } from '../../core/idempotency/idempotency-record.js';
 import { CLOCK_BOUND_MS, CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import { invalidArgument, type FulcrumError } from '../../core/errors.js';
 import { defaultLevel } from '../../core/policy.js';
 import { BallotGenerator } from '../../core/register/hlc.js';
-import * as refusals from '../../core/refusals.js';
-import type { MutateRequest, Reply, Request } from '../../core/request.js';
+import * as refusals from '../../core/requests/refusals.js';
+import type { MutateRequest, Reply, Request } from '../../core/requests/request.js';
 import type { ChangeTransport } from '../../ports/changes.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Hello, NodeAddress, Pipe, PipeEvents, PipeTransport } from '../../ports/pipe.js';

@@ -1,7 +1,7 @@
 /** Maps Cassandra and driver errors to SDK errors. This is the only file that interprets their codes. */
-import { causeOnly } from '../../core/nested-failure.js';
+import { causeOnly } from '../../core/requests/nested-failure.js';
 import { FulcrumError, messageOf, withoutFinalPeriod, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
-import type { ErrorReply } from '../../core/request.js';
+import type { ErrorReply } from '../../core/requests/request.js';
 
 /** Error codes of the CQL native protocol. After any other code, a write's outcome is unknown. */
 const BAD_CREDENTIALS = 0x0100;

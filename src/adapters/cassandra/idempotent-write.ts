@@ -9,13 +9,13 @@ import {
   parseIdempotencyRecord,
   type IdempotencyRecord,
   type RecordedOutcome,
-} from '../../core/idempotency-record.js';
-import { outcomeToRecord, refusalAsUnknown } from '../../core/idempotency-outcome.js';
+} from '../../core/idempotency/idempotency-record.js';
+import { outcomeToRecord, refusalAsUnknown } from '../../core/requests/idempotency-outcome.js';
 import type { BallotGenerator } from '../../core/register/hlc.js';
 import { isLookUp, makeOperation, receiptOperation, type Expectation } from '../../core/register/operation.js';
 import { NO_VERSION, type Version } from '../../core/register/version.js';
-import * as refusals from '../../core/refusals.js';
-import { withCounter, type ErrorReply, type MutateRequest, type Reply } from '../../core/request.js';
+import * as refusals from '../../core/requests/refusals.js';
+import { withCounter, type ErrorReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Receipts } from './receipts.js';
 import type { KeyRows } from './key-rows.js';

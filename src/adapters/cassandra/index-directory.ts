@@ -4,7 +4,7 @@
  * No entry is ever deleted from a segment. Maintenance copies the live keys to new segments and drops the old ones
  * whole, so scans read no tombstones. A segment ID is never reused.
  */
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 import { compareEnds, compareKeys, narrowed, type KeyRange } from '../../core/scan/key-range.js';
 
 /** The keys from `from` up to the next segment's `from`, hashed into `buckets` partitions. */

@@ -4,8 +4,8 @@
  */
 import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
-import * as refusals from '../../core/refusals.js';
-import type { ListReply, ListRequest, MutateRequest, Reply } from '../../core/request.js';
+import * as refusals from '../../core/requests/refusals.js';
+import type { ListReply, ListRequest, MutateRequest, Reply } from '../../core/requests/request.js';
 import { compareIn, publicRange, type KeyRange } from '../../core/scan/key-range.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Cql } from './cql.js';

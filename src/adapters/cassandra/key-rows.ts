@@ -4,10 +4,10 @@
  */
 import { FulcrumError, messageOf } from '../../core/errors.js';
 import { defaultLevel, prefersConsistency } from '../../core/policy.js';
-import * as refusals from '../../core/refusals.js';
+import * as refusals from '../../core/requests/refusals.js';
 import { lwwState } from '../../core/register/mutation.js';
-import type { ErrorReply, GetRequest, MutateRequest, Reply } from '../../core/request.js';
-import { valueReply } from '../../core/value-reply.js';
+import type { ErrorReply, GetRequest, MutateRequest, Reply } from '../../core/requests/request.js';
+import { valueReply } from '../../core/requests/value-reply.js';
 import { LwtWrite, type LwtWriteDeps } from './lwt-write.js';
 import { LwtQueue } from './lwt-queue.js';
 import { acceptedAt, revisionOf, secondsToKeep, stateCell, type StoredRow } from './rows.js';

@@ -1,7 +1,7 @@
 /** Finds out which keys have a value. Reads at ALL, so a value that only one replica holds counts. */
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
-import { isReserved } from '../../core/idempotency-record.js';
+import { isReserved } from '../../core/idempotency/idempotency-record.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { CqlAnswer } from './cql.js';
 import { isReadFailure } from './failures.js';

@@ -1,5 +1,5 @@
 /** Serializes one client's lightweight transactions per key, because concurrent ones would only contend in Paxos. */
-import type { Reply } from '../../core/request.js';
+import type { Reply } from '../../core/requests/request.js';
 
 export class LwtQueue {
   /** The last queued transaction for each key. */

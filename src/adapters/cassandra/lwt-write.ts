@@ -3,19 +3,19 @@
  * Fulcrum nodes, and compare-and-sets it, retrying on conflict. The state records the operation ID, so the write
  * applies at most once.
  */
-import { exponentialBackoffMs } from '../../core/backoff.js';
-import { isReserved } from '../../core/idempotency-record.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
+import { isReserved } from '../../core/idempotency/idempotency-record.js';
 import { CLOCK_BOUND_MS, OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { FulcrumError, messageOf } from '../../core/errors.js';
 import { requiredReplicas } from '../../core/level.js';
-import { causeOnly } from '../../core/nested-failure.js';
+import { causeOnly } from '../../core/requests/nested-failure.js';
 import type { Guarantee } from '../../core/receipt.js';
-import * as refusals from '../../core/refusals.js';
+import * as refusals from '../../core/requests/refusals.js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { applyOperations, type Decided } from '../../core/register/mutation.js';
 import { isLookUp, receiptOperation } from '../../core/register/operation.js';
 import { State } from '../../core/register/state.js';
-import { isIncrement, withCounter, type MutateRequest, type Reply } from '../../core/request.js';
+import { isIncrement, withCounter, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { Policy } from '../../core/policy.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';

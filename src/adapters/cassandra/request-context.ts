@@ -3,7 +3,7 @@ import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import type { OperationKind } from '../../core/receipt.js';
-import * as refusals from '../../core/refusals.js';
+import * as refusals from '../../core/requests/refusals.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Cql, CqlAnswer, CqlLevel, Statement } from './cql.js';
 import { rowOf, seenFrom, type StoredRow } from './rows.js';

@@ -1,6 +1,6 @@
 /** Sweeps a schema 1 key index, whose entries can only be deleted one by one. */
 import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 import type { Swept } from './index-sweep.js';
 import { explainTombstones } from './index-tables.js';
 import { LISTED_FOR_MS } from './key-index.js';

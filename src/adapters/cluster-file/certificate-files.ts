@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { TlsFiles, Topology } from '../../core/cluster-file/topology.js';
-import { ROOT } from '../../core/permissions.js';
+import { ROOT } from '../../core/access/permissions.js';
 import type { ClusterFile } from './cluster-file.js';
 
 const DAY_MS = 86_400_000;

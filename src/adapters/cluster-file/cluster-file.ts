@@ -4,7 +4,7 @@ import { mkdir, realpath } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { NodeTopology, Topology } from '../../core/cluster-file/topology.js';
 import { formatTopology, parseClusterFile } from './cluster-json.js';
-import { escapeControls } from '../../core/control-characters.js';
+import { escapeControls } from '../../core/util/control-characters.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import { writeFileAtomic } from '../disk/private-files.js';
 import { decodeText, readText } from '../disk/text-files.js';

@@ -6,7 +6,7 @@ import { link, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { FulcrumError } from '../../core/errors.js';
 import { invalidArgument } from '../../core/errors.js';
-import { ROOT } from '../../core/permissions.js';
+import { ROOT } from '../../core/access/permissions.js';
 import { restrictToOwner, PRIVATE_FILE } from '../disk/private-files.js';
 
 export const SECRET_FILE = 'cluster.secret';

@@ -10,7 +10,7 @@ import {
   parametersOf,
   invalidConnectionString,
 } from '../../core/cluster-file/connection-string-parsing.js';
-import { ROOT } from '../../core/permissions.js';
+import { ROOT } from '../../core/access/permissions.js';
 import type { Credentials } from '../../ports/tls.js';
 import { readTls } from './tls-files.js';
 

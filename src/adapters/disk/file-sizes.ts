@@ -1,5 +1,5 @@
 /** Shrinks a node's files on a small disk, so that the work on a few of them fits into the reserve. */
-import { SEGMENT_BYTES_MIN, reserveBytesOf } from '../../core/disk-space.js';
+import { SEGMENT_BYTES_MIN, reserveBytesOf } from '../../core/storage/disk-space.js';
 
 const MEBIBYTE = 1024 * 1024;
 

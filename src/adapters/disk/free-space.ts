@@ -1,7 +1,7 @@
 /** Tracks the free space of a node's disk, and gives up the reserve file when a write needs its space. */
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { diskLevelOf, isFull, reserveBytesOf, type DiskLevel } from '../../core/disk-space.js';
+import { diskLevelOf, isFull, reserveBytesOf, type DiskLevel } from '../../core/storage/disk-space.js';
 import type { SpaceStats } from '../../core/live/node-stats.js';
 import type { DiskSpace } from '../../ports/disk-space.js';
 import type { Log } from '../../ports/log.js';

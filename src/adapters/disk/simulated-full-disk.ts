@@ -1,4 +1,4 @@
-import { reserveBytesOf } from '../../core/disk-space.js';
+import { reserveBytesOf } from '../../core/storage/disk-space.js';
 import { measureSpace, type MeasureSpace } from './free-space.js';
 import { ReserveFile } from './reserve-file.js';
 

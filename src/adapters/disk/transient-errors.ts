@@ -1,5 +1,5 @@
 /** Tells the errors after which a storage operation may be repeated from those after which the node must exit. */
-import { TransientFailure } from '../../core/transient-failure.js';
+import { TransientFailure } from '../../core/storage/transient-failure.js';
 import { CodecError } from '../wire/codec-error.js';
 import { innermostMessage, isDiskFull } from './store-failures.js';
 

@@ -1,7 +1,7 @@
 /** Authenticates and authorizes gRPC calls, and rechecks open streams when users change. */
 import type { Metadata, sendUnaryData, UntypedHandleCall } from '@grpc/grpc-js';
-import { ALL_RIGHTS, type Right } from '../../core/permissions.js';
-import { REQUIRED_RIGHTS, type KeyUse } from '../../core/required-rights.js';
+import { ALL_RIGHTS, type Right } from '../../core/access/permissions.js';
+import { REQUIRED_RIGHTS, type KeyUse } from '../../core/access/required-rights.js';
 import type { Access, Identity } from '../../ports/access.js';
 import { failure, refusal, type CallStatus } from './grpc-errors.js';
 import { parseRequest } from './request-parsing.js';

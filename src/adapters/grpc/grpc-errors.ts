@@ -9,7 +9,7 @@ import {
   type ErrorDetails,
 } from '../../core/errors.js';
 import { formatVersion } from '../../core/register/version.js';
-import type { ErrorReply } from '../../core/request.js';
+import type { ErrorReply } from '../../core/requests/request.js';
 import { CodecError } from '../wire/codec-error.js';
 import type { CallEnd } from './client-session.js';
 import { OversizedMessage } from './message-framing.js';

@@ -3,7 +3,7 @@ import { hostOf } from '../../core/cluster-file/address.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import { FRAME_BYTES_LIMIT } from '../../core/defaults.js';
 import type { MemberAddress } from '../../core/members/rebalance-plan.js';
-import type { Membership } from '../../core/ring.js';
+import type { Membership } from '../../core/placement/ring.js';
 import { WIRE_VERSION_MIN, type SoftwareVersion, type ClusterVersions } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';

@@ -1,7 +1,7 @@
 /** Accepts connections from other nodes, receives their requests and sends the replies. */
 import type { ProcessId } from '../../core/register/ballot.js';
 import { describeMembership, sameMembership } from '../../core/members/membership.js';
-import type { Membership } from '../../core/ring.js';
+import type { Membership } from '../../core/placement/ring.js';
 import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
 import type { Epochs, Heartbeat, LinkReceiver, ReplyFrame, RequestFrame } from '../../ports/peers.js';
 import type { RateLimitedLog } from './rate-limited-log.js';

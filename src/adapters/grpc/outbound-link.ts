@@ -2,7 +2,7 @@
  * This node's outgoing link to one peer. It reconnects with backoff until the node stops, and moves to a new connection
  * without going down when a proxy drains the current one.
  */
-import { exponentialBackoffMs } from '../../core/backoff.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';

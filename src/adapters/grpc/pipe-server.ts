@@ -3,7 +3,7 @@
  * iteration and applies backpressure.
  */
 import { invalidArgument, type ErrorDetails } from '../../core/errors.js';
-import { isLargeReply, requestProblem, type Reply, type Request } from '../../core/request.js';
+import { isLargeReply, requestProblem, type Reply, type Request } from '../../core/requests/request.js';
 import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Identity } from '../../ports/access.js';

@@ -3,7 +3,7 @@
  */
 import type { Micros } from '../../core/register/ballot.js';
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, UNREAD_BYTES_MAX } from '../../core/defaults.js';
-import type { Reply } from '../../core/request.js';
+import type { Reply } from '../../core/requests/request.js';
 import type { PipeReply } from '../../ports/pipe.js';
 import { partEnd, replyBytes } from '../wire/frame-splitting.js';
 import { encodeReplies } from '../wire/pipe-frames.js';

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import type { Log } from '../../ports/log.js';
 import { chmodSync, copyFileSync, fstatSync, ftruncateSync, statSync } from 'node:fs';
-import { escapeControls } from '../../core/control-characters.js';
+import { escapeControls } from '../../core/util/control-characters.js';
 import { LOG_BYTES_MAX } from '../../core/defaults.js';
 import { LineWriter } from './line-writer.js';
 import { standardError } from './standard-streams.js';

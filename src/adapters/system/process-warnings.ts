@@ -1,4 +1,4 @@
-import type { WarningCode } from '../../core/warnings.js';
+import type { WarningCode } from '../../core/options/warnings.js';
 
 /** Messages can contain the caller's field names, so their number needs a limit. */
 const MESSAGES_PER_CODE_MAX = 100;

@@ -3,7 +3,7 @@
  * bound: it compiles code for records, parses regular expressions, captures stacks and converts any value to a string.
  */
 import { Unpackr } from 'msgpackr';
-import { DecodeBudget } from '../../core/decode-budget.js';
+import { DecodeBudget } from '../../core/values/decode-budget.js';
 import { NESTING_MAX } from '../../core/defaults.js';
 import { CodecError } from './codec-error.js';
 

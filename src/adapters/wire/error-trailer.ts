@@ -8,7 +8,7 @@
  * for the whole process, including the application's own use of it.
  */
 import type { Packr } from 'msgpackr';
-import { withErrorFields, type Fields } from '../../core/error-fields.js';
+import { withErrorFields, type Fields } from '../../core/values/error-fields.js';
 
 const FIXEXT_4 = 0xd6;
 const STRING_BUNDLE = 0x62;

@@ -9,7 +9,7 @@ import {
   NO_BALLOT,
   type Ballot,
 } from '../../core/register/ballot.js';
-import { keyProblem } from '../../core/limits.js';
+import { keyProblem } from '../../core/limits/key-value-limits.js';
 import { VERSION_INDEX_MAX, type Version } from '../../core/register/version.js';
 import { CodecError } from './codec-error.js';
 

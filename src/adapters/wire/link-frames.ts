@@ -2,9 +2,9 @@
 import type { ProcessId } from '../../core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import type { WalPosition } from '../../core/members/wal-position.js';
-import type { Membership } from '../../core/ring.js';
+import type { Membership } from '../../core/placement/ring.js';
 import type { PeerMessage, ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
-import { requestProblem, type Request } from '../../core/request.js';
+import { requestProblem, type Request } from '../../core/requests/request.js';
 import { supportsFeature, WIRE_VERSION_MIN, type SoftwareVersion } from '../../core/wire-version.js';
 import type { PackedOwnerWrites } from '../../ports/codecs.js';
 import type { Epochs, Heartbeat, RequestFrame } from '../../ports/peers.js';

@@ -4,7 +4,7 @@ import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js
 import { SLOTS, type ReplicaSet } from '../../core/placement/placement-table.js';
 import { zoneOf } from '../../core/placement/zones.js';
 import { NODE_NAME_LENGTH_MAX } from '../../core/register/ballot.js';
-import type { Membership, Move } from '../../core/ring.js';
+import type { Membership, Move } from '../../core/placement/ring.js';
 import { CodecError } from './codec-error.js';
 import {
   addedFlag,

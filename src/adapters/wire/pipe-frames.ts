@@ -4,7 +4,7 @@
  */
 import { BALLOT_TIME_MAX, type Micros, type ProcessId } from '../../core/register/ballot.js';
 import { POLICIES } from '../../core/policy.js';
-import type { Move } from '../../core/ring.js';
+import type { Move } from '../../core/placement/ring.js';
 import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { Hello, NodeAddress, PipeReply, PipeRequest } from '../../ports/pipe.js';
 import { readNodeName, readProcess, writeProcess } from './columns/ballot-column.js';

@@ -1,6 +1,6 @@
 /** Field codecs for range reads between nodes. A reply's rows are encoded in columns. */
 import { FRAME_OPERATIONS_MAX, KEY_BYTES_MAX } from '../../core/defaults.js';
-import { keyProblem, valueProblem } from '../../core/limits.js';
+import { keyProblem, valueProblem } from '../../core/limits/key-value-limits.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import {
   ROW_STATUSES,

@@ -10,7 +10,7 @@
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { WINDOW_ENTRIES_MAX } from '../../core/register/op-window.js';
 import { NOTHING_DROPPED, type OwnerWriteMessage } from '../../core/register/owner-path.js';
-import { requestProblem, type MutateRequest } from '../../core/request.js';
+import { requestProblem, type MutateRequest } from '../../core/requests/request.js';
 import type { OwnerWriteCodec, OwnerWrites } from '../../ports/codecs.js';
 import { readBallots, writeBallots } from './columns/ballot-column.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';

@@ -1,4 +1,4 @@
-import { DecodeBudget } from '../../core/decode-budget.js';
+import { DecodeBudget } from '../../core/values/decode-budget.js';
 import { messageOf } from '../../core/errors.js';
 import type { ValueEncoding } from '../../core/register/state.js';
 import type { ValueCodec } from '../../ports/value-codec.js';

@@ -5,7 +5,7 @@
  *   | [intent] | [retained outcomes: floor 8, length 4, entries] | window length 4, window | [value length 4, value]
  */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
-import { valueProblem } from '../../core/limits.js';
+import { valueProblem } from '../../core/limits/key-value-limits.js';
 import { OpWindow } from '../../core/register/op-window.js';
 import {
   INCARNATION_BYTES,

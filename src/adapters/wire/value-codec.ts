@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { Packr } from 'msgpackr';
-import { valueProblem } from '../../core/limits.js';
+import { valueProblem } from '../../core/limits/key-value-limits.js';
 import type { ValueEncoding } from '../../core/register/state.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import { keepingByteOrderMarks, mayLoseByteOrderMark } from './byte-order-mark.js';

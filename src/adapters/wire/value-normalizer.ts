@@ -4,7 +4,7 @@
  */
 import { types } from 'node:util';
 import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from '../../core/defaults.js';
-import { errorFieldNames, type Fields } from '../../core/error-fields.js';
+import { errorFieldNames, type Fields } from '../../core/values/error-fields.js';
 
 const TYPED_ARRAY = /^(?:(?:Int|Uint)(?:8|16|32)|Uint8Clamped|Float(?:32|64)|Big(?:Int|Uint)64)Array$/;
 /** Bounds the work spent on parts that are then dropped, such as errors that all refer to one large cyclic object. */

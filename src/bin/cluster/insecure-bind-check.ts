@@ -1,6 +1,6 @@
 /** Prevents an unprotected server from listening on a non-loopback address. */
 import { invalidArgument } from '../../core/errors.js';
-import { exposureProblem } from '../../core/insecure-bind.js';
+import { exposureProblem } from '../../core/access/insecure-bind.js';
 
 interface BindOptions {
   readonly host: string;

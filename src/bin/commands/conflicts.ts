@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { toJson } from '../../core/json-value.js';
+import { toJson } from '../../core/values/json-value.js';
 import type { ConflictLedger, ReportedConflict, ReportedSide } from '../../index.js';
 import { addNodes, wholeNumber, type NodesOptions } from '../arguments.js';
 import { withAdmin } from '../cluster/with-connection.js';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import { messageOf, permanentRefusal } from '../../core/errors.js';
-import { isLoopback } from '../../core/insecure-bind.js';
+import { isLoopback } from '../../core/access/insecure-bind.js';
 import { addNodes, wholeNumber, type NodesOptions } from '../arguments.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { servedTls, usesClusterFile } from '../cluster/locate-cluster.js';

@@ -12,7 +12,7 @@ import {
   TOTAL_TIMEOUT_MS,
 } from '../../core/defaults.js';
 import { formatAddress } from '../../core/cluster-file/address.js';
-import { isLoopback } from '../../core/insecure-bind.js';
+import { isLoopback } from '../../core/access/insecure-bind.js';
 import { parseOrigin } from '../../edge/gateway/cors.js';
 import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
 import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';

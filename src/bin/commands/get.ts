@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { toJson } from '../../core/json-value.js';
+import { toJson } from '../../core/values/json-value.js';
 import type { Client, GetResult } from '../../index.js';
 import { addClient, type ClientFlags } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';

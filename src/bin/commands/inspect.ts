@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import { inspectKey } from '../../adapters/grpc/admin/inspect-key.js';
-import { toJson } from '../../core/json-value.js';
+import { toJson } from '../../core/values/json-value.js';
 import type { ReplicaComparison } from '../../core/live/replica-comparison.js';
 import { addNodes, type NodesOptions } from '../arguments.js';
 import { locateObservedNodes } from '../cluster/observed-nodes.js';

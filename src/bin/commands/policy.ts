@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { Policy, PolicyState } from '../../core/policy.js';
-import { disagreementLines, policyAgreement, unreachedText } from '../../core/policy-agreement.js';
+import { disagreementLines, policyAgreement, unreachedText } from '../../core/live/policy-agreement.js';
 import type { Admin, NodeReport, NodeStatus, PolicyStep } from '../../index.js';
 import { addNodes, parsePolicy, type NodesOptions } from '../arguments.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';

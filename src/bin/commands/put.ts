@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import type { Command } from 'commander';
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
-import { parseJson, fromJson } from '../../core/json-value.js';
+import { parseJson, fromJson } from '../../core/values/json-value.js';
 import { addClient, parseDuration, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';

@@ -3,7 +3,7 @@ import { Option, type Command } from 'commander';
 import { createLogger } from '../../adapters/system/logger.js';
 import { REDIS_PORT } from '../../core/defaults.js';
 import { formatAddress } from '../../core/cluster-file/address.js';
-import { isLoopback } from '../../core/insecure-bind.js';
+import { isLoopback } from '../../core/access/insecure-bind.js';
 import type { Client } from '../../index.js';
 import { connectForServer } from '../server-client.js';
 import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';

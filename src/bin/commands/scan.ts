@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults.js';
-import { toJson } from '../../core/json-value.js';
+import { toJson } from '../../core/values/json-value.js';
 import type { Client, PageOptions, Pagination, ScanItem } from '../../index.js';
 import { addClient, wholeNumber, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';

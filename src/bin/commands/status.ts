@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { expiries, expiryWarnings } from '../../adapters/cluster-file/certificate-files.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
-import { disagreementLines, policyAgreement } from '../../core/policy-agreement.js';
+import { disagreementLines, policyAgreement } from '../../core/live/policy-agreement.js';
 import { addNodes, type NodesOptions } from '../arguments.js';
 import { latestPolicyStatus } from '../cluster/cluster-report.js';
 import { locateCluster, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';

@@ -5,7 +5,7 @@ import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { TourFact, TourState, TourCluster } from '../../console/tour/step-types.js';
 import { TOUR_STEPS } from '../../console/tour/steps.js';
 import { retryableRefusal } from '../../core/errors.js';
-import { unreachedText } from '../../core/policy-agreement.js';
+import { unreachedText } from '../../core/live/policy-agreement.js';
 import { addJson } from '../arguments.js';
 import { operatorOf } from '../console/admin-operations.js';
 import { pinnedCaller } from '../console/single-node-client.js';

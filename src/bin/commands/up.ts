@@ -23,7 +23,7 @@ import {
 import type { Topology } from '../../core/cluster-file/topology.js';
 import { NODES_MAX, REPLICAS_MAX } from '../../core/defaults.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import { exposureProblem, isLoopback } from '../../core/insecure-bind.js';
+import { exposureProblem, isLoopback } from '../../core/access/insecure-bind.js';
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
 import type { Policy } from '../../core/policy.js';
 import {

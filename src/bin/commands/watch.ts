@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
-import { toJson } from '../../core/json-value.js';
+import { toJson } from '../../core/values/json-value.js';
 import type { WatchedChange } from '../../index.js';
 import { addClient, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';

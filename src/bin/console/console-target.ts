@@ -6,8 +6,8 @@ import { firstReply, type AdminPool } from '../../adapters/grpc/admin/admin-pool
 import type { ConsoleNode } from '../../console/ports.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { FulcrumError } from '../../core/errors.js';
-import { isLoopback } from '../../core/insecure-bind.js';
-import type { Membership } from '../../core/ring.js';
+import { isLoopback } from '../../core/access/insecure-bind.js';
+import type { Membership } from '../../core/placement/ring.js';
 import type { NodeReport } from '../../ports/admin.js';
 import type { ObservedNodes } from '../cluster/observed-nodes.js';
 

@@ -1,6 +1,6 @@
 /** Copies the strings of a running Redis database, with their TTLs. It sends only read commands to Redis. */
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
-import { isTtl, keyProblem } from '../../core/limits.js';
+import { isTtl, keyProblem } from '../../core/limits/key-value-limits.js';
 import { CommandArgs } from '../../edge/redis/resp/command-args.js';
 import { inDatabase } from '../../edge/redis/rules/databases.js';
 import { keyIn } from '../../edge/redis/rules/key-names.js';

@@ -1,8 +1,8 @@
 /** Converts the cells of a CSV or TSV file to text, or to the type of their column. */
 import { isUtf8 } from 'node:buffer';
-import { parseDate } from '../../core/date-text.js';
+import { parseDate } from '../../core/values/date-text.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import type { Json } from '../../core/json-value.js';
+import type { Json } from '../../core/values/json-value.js';
 import { parseRecord } from './json-text.js';
 import { NOT_UTF8, quoted, type CellType, type Quoting, type RecordContext } from './records.js';
 

@@ -1,7 +1,7 @@
 /** Streams the rows of a CSV or TSV file as records. Cells are text unless their column has a type. */
 import { isUtf8 } from 'node:buffer';
 import { invalidArgument } from '../../core/errors.js';
-import type { Json } from '../../core/json-value.js';
+import type { Json } from '../../core/values/json-value.js';
 import { textOf, typed } from './csv-cells.js';
 import { columnOf, findHeader, withDefaultNames } from './csv-header.js';
 import { rowsOf } from './csv-rows.js';

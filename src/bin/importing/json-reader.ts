@@ -6,7 +6,7 @@
 import { isUtf8 } from 'node:buffer';
 import { Tokenizer, TokenParser, TokenType, type ParsedTokenInfo } from '@streamparser/json';
 import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
-import { endOfString, JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/json-value.js';
+import { endOfString, JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/values/json-value.js';
 import { LINE_BYTES_MAX } from '../ndjson.js';
 import { parseRecord } from './json-text.js';
 import type { Chunks } from './input.js';

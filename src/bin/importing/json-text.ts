@@ -1,5 +1,5 @@
 /** Parses the JSON text of one record. Keeps what `JSON.parse` would round or refuse, and reports what it drops. */
-import { checkStructure, endOfString, parseJson, type Json } from '../../core/json-value.js';
+import { checkStructure, endOfString, parseJson, type Json } from '../../core/values/json-value.js';
 import { quoted, type RecordContext } from './records.js';
 
 /** Python's json module writes NaN and the infinities as bare words. */

@@ -1,7 +1,7 @@
 /** Turns the records of an import file into keys, values and expiry times. */
 import { invalidArgument } from '../../core/errors.js';
-import { fromJson, type Json } from '../../core/json-value.js';
-import { isTtl, keyProblem } from '../../core/limits.js';
+import { fromJson, type Json } from '../../core/values/json-value.js';
+import { isTtl, keyProblem } from '../../core/limits/key-value-limits.js';
 import type { Pair } from '../ndjson.js';
 import { etcdPair, isEtcdRecord } from './etcd.js';
 import { foreignValue, wrappedText } from './foreign-value.js';

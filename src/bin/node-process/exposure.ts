@@ -1,6 +1,6 @@
 import { hostOf } from '../../core/cluster-file/address.js';
 import { nodeNamed, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
-import { isLoopback } from '../../core/insecure-bind.js';
+import { isLoopback } from '../../core/access/insecure-bind.js';
 
 /**
  * Returns whether other machines can reach the node, in which case a cluster without users admits only root. The Redis

@@ -5,7 +5,7 @@ import { DamagedStore } from '../../adapters/disk/store-failures.js';
 import { isServing } from '../../adapters/grpc/admin/health-check.js';
 import type { Topology } from '../../core/cluster-file/topology.js';
 import { permanentRefusal } from '../../core/errors.js';
-import { Ring, type Membership } from '../../core/ring.js';
+import { Ring, type Membership } from '../../core/placement/ring.js';
 import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
 import { membershipIn } from '../salvage/replica-vote.js';

@@ -22,7 +22,7 @@ import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/st
 import { tokenIn } from '../../edge/http-authorization.js';
 import { readinessOf, startingReadiness, type NodeIdentity } from '../../edge/status/readiness.js';
 import { startStatusServer, type StatusServer } from '../../edge/status/status-server.js';
-import { LimitedKv } from '../../node/requests/client-admission.js';
+import { LimitedKv } from '../../node/admission/client-admission.js';
 import { AuthorizedKv } from '../../node/users/authorized-kv.js';
 import type { UserRegistry } from '../../node/users/user-registry.js';
 import { Node } from '../../node/node.js';

@@ -6,7 +6,7 @@ import { FreeSpace, type MeasureSpace } from '../../adapters/disk/free-space.js'
 import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
 import { openWhenSpace } from '../../adapters/disk/space-waits.js';
 import { defaultWriteBufferBytes, memoryScale } from '../../adapters/system/machine-memory.js';
-import { isFull } from '../../core/disk-space.js';
+import { isFull } from '../../core/storage/disk-space.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import type { WalStore } from '../../node/log/wal-store.js';
 import type { Log } from '../../ports/log.js';

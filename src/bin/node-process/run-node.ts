@@ -17,7 +17,7 @@ import { hostOf } from '../../core/cluster-file/address.js';
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
 import { MEMORY_BYTES_MIN } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
-import { exposureProblem, exposureWarning } from '../../core/insecure-bind.js';
+import { exposureProblem, exposureWarning } from '../../core/access/insecure-bind.js';
 import { InvariantViolation } from '../../core/invariants.js';
 import type { Log } from '../../ports/log.js';
 import { configured } from '../cluster/start-failure.js';

@@ -3,7 +3,7 @@ import { ALL_KEYS, LAST_KEY, SpanSet, textKey, type ByteKey, type KeySpan } from
 import { majority } from '../../core/level.js';
 import { compareBallots, isNone } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import { Ring, type Membership } from '../../core/ring.js';
+import { Ring, type Membership } from '../../core/placement/ring.js';
 import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 import { acceptedOf, type Copy } from './copy.js';
 

@@ -2,7 +2,7 @@
 import { appendFileSync } from 'node:fs';
 import { PRIVATE_FILE } from '../../adapters/disk/private-files.js';
 import { LAST_KEY, textKey, type KeySpan } from '../../adapters/salvage/byte-keys.js';
-import { isReserved } from '../../core/idempotency-record.js';
+import { isReserved } from '../../core/idempotency/idempotency-record.js';
 import type { ListedKey } from './salvage-folders.js';
 
 export const LIST_FILE = 'salvage.ndjson';

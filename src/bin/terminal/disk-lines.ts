@@ -1,5 +1,5 @@
 /** Formats the warnings of `fulcrum status` about nodes that run out of disk space. */
-import { isFull } from '../../core/disk-space.js';
+import { isFull } from '../../core/storage/disk-space.js';
 import type { SpaceStats } from '../../core/live/node-stats.js';
 import type { Style } from './output.js';
 

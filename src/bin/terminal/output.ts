@@ -1,5 +1,5 @@
 import { FulcrumError, messageOf, type ErrorDetails } from '../../core/errors.js';
-import { exposureWarning } from '../../core/insecure-bind.js';
+import { exposureWarning } from '../../core/access/insecure-bind.js';
 import { print, styled } from './printable.js';
 
 export type Paint = (text: string) => string;

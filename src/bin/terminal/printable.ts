@@ -2,7 +2,7 @@
  * Keeps keys, values and text from servers or files from controlling the terminal. Everything that a command prints
  * passes through {@link printable}, except stored data that goes to a pipe or a file.
  */
-import { escapeControls, escapeToOneLine } from '../../core/control-characters.js';
+import { escapeControls, escapeToOneLine } from '../../core/util/control-characters.js';
 
 const CSI = '\u001b[';
 /**

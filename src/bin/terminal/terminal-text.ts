@@ -1,5 +1,5 @@
 /** Formats keys and values for a reader at a terminal. */
-import { escapeControls, hasControls } from '../../core/control-characters.js';
+import { escapeControls, hasControls } from '../../core/util/control-characters.js';
 
 /** Maximum number of characters of a value to print: a few screens. */
 const CHARACTERS_MAX = 20_000;

@@ -11,7 +11,7 @@ import type {
   Traffic,
 } from '../../core/live/live-sample.js';
 import { incompleteReads } from '../../core/live/unverified-reads.js';
-import { disagreementLines } from '../../core/policy-agreement.js';
+import { disagreementLines } from '../../core/live/policy-agreement.js';
 import { bytesText } from '../../edge/format-bytes.js';
 import { textTable } from './text-table.js';
 import type { Paint, Style } from './output.js';

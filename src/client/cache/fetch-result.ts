@@ -1,6 +1,6 @@
 /** Converts the reply to a read into a near cache entry. */
 import type { Receipt } from '../../core/receipt.js';
-import type { ValueReply } from '../../core/request.js';
+import type { ValueReply } from '../../core/requests/request.js';
 import type { GetResult } from '../results.js';
 import type { Lookup } from './cache-counters.js';
 import type { CachedValue } from './cached-values.js';

@@ -2,10 +2,10 @@
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import { KEEP_EXPIRY, type Mutation } from '../../core/register/operation.js';
-import { checkOptions, type OptionNames } from '../../core/option-names.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import type { Policy } from '../../core/policy.js';
 import type { Receipt } from '../../core/receipt.js';
-import type { MutateReply, ValueReply } from '../../core/request.js';
+import type { MutateReply, ValueReply } from '../../core/requests/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { checkKey, signalOf, checkAge, type CacheSettings } from '../calls/settings.js';

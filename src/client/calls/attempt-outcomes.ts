@@ -3,7 +3,7 @@ import { STRAGGLER_BYTES_MAX, STRAGGLERS_MAX } from '../../core/defaults.js';
 import type { Attempt } from '../call.js';
 import { ListEntry } from '../timer-wheel.js';
 import type { ErrorCode, ErrorDetails } from '../../core/errors.js';
-import type { Reply } from '../../core/request.js';
+import type { Reply } from '../../core/requests/request.js';
 import { isAnswer } from '../failures.js';
 import type { Hedging } from './hedging.js';
 

@@ -1,7 +1,7 @@
 /** Implements `getMany`, `putMany` and `deleteMany`. Each entry succeeds or fails independently. */
 import { BacklogEstimator } from './backlog-estimator.js';
 import { captureOptions } from './copy-arguments.js';
-import { checkOptions } from '../../core/option-names.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import { CALL, GET, PUT_MANY, type CallOptions, type GetOptions, type PutManyOptions } from './options.js';
 import { refuse } from './settings.js';
 import type { Waiter } from './calls.js';

@@ -1,5 +1,5 @@
-import { withoutValidation } from '../../core/request.js';
-import { withoutReservation } from '../../core/reservation.js';
+import { withoutValidation } from '../../core/requests/request.js';
+import { withoutReservation } from '../../core/requests/reservation.js';
 import { Attempt, type AttemptChannel, type Call } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { timeForNode } from './attempt-timeout.js';

@@ -1,5 +1,5 @@
 /** The kinds of call: read a key, change a key, scan the cluster, list a node's keys. */
-import type { Reservation } from '../../core/reservation.js';
+import type { Reservation } from '../../core/requests/reservation.js';
 import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
 import { attemptsAfter } from '../../core/register/assigned-id.js';
 import type { Micros } from '../../core/register/ballot.js';
@@ -10,7 +10,7 @@ import { majority, requiredReplicas, type Level } from '../../core/level.js';
 import { makeOperation, readsState, type Operation } from '../../core/register/operation.js';
 import { formatHandle } from '../../core/register/operation-id.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
-import type { MutateReply, PageReply, Reply, Request, ScanRequest, ValueReply } from '../../core/request.js';
+import type { MutateReply, PageReply, Reply, Request, ScanRequest, ValueReply } from '../../core/requests/request.js';
 import type { Version } from '../../core/register/version.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { Call, type AttemptChannel, type CallClass, type PageUsage } from '../call.js';

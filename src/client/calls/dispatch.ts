@@ -1,8 +1,8 @@
 /** Validates the arguments of reads and writes, applies defaults, and starts the calls on the engine. */
-import type { Reply } from '../../core/request.js';
-import { RESERVATION_MS, type Reservation } from '../../core/reservation.js';
+import type { Reply } from '../../core/requests/request.js';
+import { RESERVATION_MS, type Reservation } from '../../core/requests/reservation.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { valueProblem } from '../../core/limits.js';
+import { valueProblem } from '../../core/limits/key-value-limits.js';
 import type { SeenState } from '../../core/session/seen-state.js';
 import type { Level } from '../../core/level.js';
 import type { Mutation } from '../../core/register/operation.js';
@@ -18,7 +18,7 @@ import { ReservationCall } from './reservation-call.js';
 import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkVersion, ttlOf, writeOf, type WriteConditions, type Write } from './writes.js';
-import type { Warn } from '../../core/warnings.js';
+import type { Warn } from '../../core/options/warnings.js';
 import type { FulcrumError } from '../../core/errors.js';
 import type { Transaction } from '../../core/register/transaction.js';
 

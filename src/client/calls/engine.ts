@@ -2,7 +2,7 @@
 import type { Micros } from '../../core/register/ballot.js';
 import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
-import type { ErrorReply, Reply } from '../../core/request.js';
+import type { ErrorReply, Reply } from '../../core/requests/request.js';
 import { Aborts } from './aborts.js';
 import {
   type Attempt,

@@ -6,7 +6,7 @@ import { LatencyCounts } from '../../core/live/latency-counts.js';
 import type { Level } from '../../core/level.js';
 import { CALL_CLASSES, type Call, type CallClass } from '../call.js';
 import type { CallMetrics, ClientMetrics, LatencySummary, NodeMetrics } from '../metrics.js';
-import type { Reply } from '../../core/request.js';
+import type { Reply } from '../../core/requests/request.js';
 import type { AsyncContexts } from '../../ports/async-contexts.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Attributes, CallEnd, CallHook, CallStart } from '../telemetry.js';

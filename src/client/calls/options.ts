@@ -1,5 +1,5 @@
 /** The options of the client and of its calls. */
-import type { OptionNames } from '../../core/option-names.js';
+import type { OptionNames } from '../../core/options/option-names.js';
 import type { Level } from '../../core/level.js';
 import type { Balance } from '../nodes/balancer.js';
 import type { CircuitBreakerOptions } from '../resilience/circuit-breaker.js';

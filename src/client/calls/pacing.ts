@@ -2,7 +2,7 @@
 import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { FulcrumError, type ErrorDetails } from '../../core/errors.js';
 import type { Attempt, AttemptChannel, Call } from '../call.js';
-import type { Reply } from '../../core/request.js';
+import type { Reply } from '../../core/requests/request.js';
 import type { TimerWheel } from '../timer-wheel.js';
 import { classifyReply } from './attempt-outcomes.js';
 import { NodePacer, type PacerDeps } from './node-pacer.js';

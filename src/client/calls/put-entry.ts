@@ -1,6 +1,6 @@
 /** Validates and encodes the entries of `putMany`. */
-import { idempotencyKeyProblem } from '../../core/idempotency-record.js';
-import type { OptionNames } from '../../core/option-names.js';
+import { idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
+import type { OptionNames } from '../../core/options/option-names.js';
 import type { Mutation } from '../../core/register/operation.js';
 import type { Dispatch } from './dispatch.js';
 import type { PutManyOptions } from './options.js';

@@ -1,6 +1,6 @@
 /** A read that is sent only to release a reservation or to observe a write. No result depends on its success. */
-import type { Reply, Request } from '../../core/request.js';
-import type { Reservation } from '../../core/reservation.js';
+import type { Reply, Request } from '../../core/requests/request.js';
+import type { Reservation } from '../../core/requests/reservation.js';
 import { Call } from '../call.js';
 
 export class ReservationCall extends Call {

@@ -1,13 +1,13 @@
 /** Determines the outcome of a write whose reply was lost (docs/protocol.md rules 20 and 21). */
-import { idempotencyKeyProblem } from '../../core/idempotency-record.js';
+import { idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
-import { withoutNestedClaim } from '../../core/nested-failure.js';
+import { withoutNestedClaim } from '../../core/requests/nested-failure.js';
 import { requiredReplicas, type Level } from '../../core/level.js';
 import { LOOK_UP, makeOperation } from '../../core/register/operation.js';
 import { isHandle, parseHandle, type OperationIdentity } from '../../core/register/operation-id.js';
 import type { Receipt } from '../../core/receipt.js';
 import type { Micros } from '../../core/register/ballot.js';
-import type { Reply, Request } from '../../core/request.js';
+import type { Reply, Request } from '../../core/requests/request.js';
 import { Call } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { refuse } from './settings.js';

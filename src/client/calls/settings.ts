@@ -9,8 +9,8 @@ import {
 } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
 import { isLevel, LEVELS, type Level } from '../../core/level.js';
-import { keyProblem } from '../../core/limits.js';
-import { checkOptions } from '../../core/option-names.js';
+import { keyProblem } from '../../core/limits/key-value-limits.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import { BALANCES, type BalancerOptions } from '../nodes/balancer.js';
 import type { SeedNode } from '../nodes/node-pool.js';
 import type { EngineOptions } from './engine.js';

@@ -1,7 +1,7 @@
 /** Detects a slow link, and lets bulk calls (scans, watch reads and batches) continue while data moves over it. */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
-import type { Reply } from '../../core/request.js';
+import type { Reply } from '../../core/requests/request.js';
 import { isPending, type Attempt, type AttemptChannel, type Call } from '../call.js';
 import type { RateWaits } from './rate-waits.js';
 

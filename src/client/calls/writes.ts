@@ -1,15 +1,15 @@
 /** Validates the options of a write and chooses between the consensus and last-writer-wins paths. */
-import type { Reservation } from '../../core/reservation.js';
+import type { Reservation } from '../../core/requests/reservation.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { idempotencyKeyProblem } from '../../core/idempotency-record.js';
+import { idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
 import type { Level } from '../../core/level.js';
-import { isTtl } from '../../core/limits.js';
+import { isTtl } from '../../core/limits/key-value-limits.js';
 import { KEEP_EXPIRY, readsState, type Expectation, type Form, type Mutation } from '../../core/register/operation.js';
 import { formOf, type Policy } from '../../core/policy.js';
 import { parseVersion, type Version } from '../../core/register/version.js';
 import { refuse } from './settings.js';
 import type { MutateOptions, PutOptions } from './options.js';
-import type { Warn } from '../../core/warnings.js';
+import type { Warn } from '../../core/options/warnings.js';
 
 /** The parameters of a write, excluding the key. */
 export interface Write {

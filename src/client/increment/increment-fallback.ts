@@ -5,8 +5,8 @@
  * key, and the fallback binds it to the marker key of `update`. Both store the increment's fingerprint.
  */
 import { FulcrumError } from '../../core/errors.js';
-import { keyProblem } from '../../core/limits.js';
-import { counterError, timeout } from '../../core/refusals.js';
+import { keyProblem } from '../../core/limits/key-value-limits.js';
+import { counterError, timeout } from '../../core/requests/refusals.js';
 import { addTo, type Increment } from '../../core/register/counter.js';
 import { fingerprintOf } from '../../core/register/operation.js';
 import { NO_VERSION } from '../../core/register/version.js';

@@ -1,10 +1,10 @@
 /** The entry point of `client.increment`: validates a call, sends it, and falls back if the nodes are too old. */
 import type { FulcrumError } from '../../core/errors.js';
-import { checkOptions } from '../../core/option-names.js';
-import { INCREMENT_UNSUPPORTED } from '../../core/refusals.js';
+import { checkOptions } from '../../core/options/option-names.js';
+import { INCREMENT_UNSUPPORTED } from '../../core/requests/refusals.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { incrementProblem, makeIncrement } from '../../core/register/counter.js';
-import type { MutateReply, Reply } from '../../core/request.js';
+import type { MutateReply, Reply } from '../../core/requests/request.js';
 import { INCREMENT, type IncrementOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import { checkTtl } from '../calls/writes.js';

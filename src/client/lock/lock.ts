@@ -1,7 +1,7 @@
 /** The options, dependencies and errors of a `lock` call. */
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
-import { checkOptions, type OptionNames } from '../../core/option-names.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { checkKey, refuse, signalOf } from '../calls/settings.js';
@@ -9,7 +9,7 @@ import type { ClusterClock } from '../cluster-clock.js';
 import type { LockCalls } from './lock-calls.js';
 import type { Watcher } from '../watch/watcher.js';
 import type { WatchOptions } from '../watch/watch-options.js';
-import type { Warn } from '../../core/warnings.js';
+import type { Warn } from '../../core/options/warnings.js';
 
 export interface LockOptions {
   /** How long the lease lasts without a renewal, in milliseconds; 10000 by default. */

@@ -2,11 +2,11 @@
  * One contender's view of the clients that wait for a lock. The queue has its own key, so waiters never conflict with
  * the holder's renewals. That key extends the lock's key, so the same prefix permissions cover both.
  */
-import { keyProblem } from '../../core/limits.js';
+import { keyProblem } from '../../core/limits/key-value-limits.js';
 import { pause } from '../calls/aborts.js';
 import { refuse } from '../calls/settings.js';
 import { CLEANUP_TIMEOUT_MS, isConflict, SKEW_MARGIN_MS, type LockContext } from './lock.js';
-import { LOCK_QUEUE_SUFFIX } from '../../core/lock-queue.js';
+import { LOCK_QUEUE_SUFFIX } from '../../core/requests/lock-queue.js';
 
 /**
  * The base TTL of a waiter's queue entry. The TTL grows with the queue's length, to limit the total rate of refresh
@@ -30,7 +30,7 @@ interface InferredExpiry {
   readonly expiresAtMs: number;
 }
 
-/** Listings recognize a queue by the names and order of its fields, including nested ones (core/lock-queue.ts). */
+/** Listings recognize a queue by the names and order of its fields, including nested ones (core/requests/lock-queue.ts). */
 interface QueueRecord {
   readonly waiters: readonly Waiter[];
   readonly inferred: InferredExpiry | null;

@@ -1,5 +1,5 @@
 /** The client's channel to one node: a multiplexed stream that reconnects with backoff, and the node's health state. */
-import { exponentialBackoffMs } from '../../core/backoff.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import {
   CONNECT_TIMEOUT_MS,
   PIPE_RECONNECT_MAX_MS,
@@ -7,7 +7,7 @@ import {
   SUSPECT_AFTER_MS,
   TOTAL_TIMEOUT_MS,
 } from '../../core/defaults.js';
-import { isLargeReply } from '../../core/request.js';
+import { isLargeReply } from '../../core/requests/request.js';
 import { supportsFeature } from '../../core/wire-version.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Hello, PipeReply } from '../../ports/pipe.js';

@@ -4,7 +4,7 @@ import { CUT_OFF_RETRY_MS } from '../../core/defaults.js';
 import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
 import type { Policy } from '../../core/policy.js';
-import { Ring } from '../../core/ring.js';
+import { Ring } from '../../core/placement/ring.js';
 import { Balancer, reportFailover, type BalancerOptions } from './balancer.js';
 import type { Attempt, Call, AttemptChannel } from '../call.js';
 import type { ClusterClock, ClockExchange } from '../cluster-clock.js';

@@ -1,6 +1,6 @@
 /** A fixed-size, approximate set of the keys that this client wrote recently. Hash collisions cause false positives. */
 import { READ_BACK_MS } from '../../core/defaults.js';
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 
 const SLOTS = 16_384;
 

@@ -4,7 +4,7 @@
  * a busy client.
  */
 import { SLOW_START_MS } from '../../core/defaults.js';
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 
 /**

@@ -10,7 +10,7 @@ import {
   BREAKER_PROBES,
   BREAKER_WINDOW_MS,
 } from '../../core/defaults.js';
-import { checkedNumbers } from '../../core/limits/numeric-options.js';
+import { checkedNumbers } from '../../core/options/numeric-options.js';
 import { refusedFor, type Refusal } from '../../core/limits/token-bucket.js';
 import { SlidingCounts } from './sliding-counts.js';
 

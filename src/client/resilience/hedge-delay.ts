@@ -6,8 +6,8 @@ import {
   HEDGE_SAMPLES_MIN,
   HEDGES_MAX,
 } from '../../core/defaults.js';
-import { checked } from '../../core/limits/numeric-options.js';
-import { checkOptions, type OptionNames } from '../../core/option-names.js';
+import { checked } from '../../core/options/numeric-options.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import { LATENCY_DIGEST, LatencyDigest, type LatencyDigestOptions } from './latency-digest.js';
 
 export interface HedgeDelayOptions extends LatencyDigestOptions {

@@ -1,7 +1,7 @@
 /** Latency quantiles over a sliding time window. */
 import { LATENCY_SLICES, LATENCY_WINDOW_MS } from '../../core/defaults.js';
-import { checked } from '../../core/limits/numeric-options.js';
-import { checkOptions, type OptionNames } from '../../core/option-names.js';
+import { checked } from '../../core/options/numeric-options.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import { LATENCY_BUCKETS } from '../../core/live/latency-counts.js';
 import { SlidingCounts } from './sliding-counts.js';
 

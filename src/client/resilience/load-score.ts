@@ -1,7 +1,7 @@
 /** Estimates a node's load from this client's latencies and requests in flight. */
 import { LOAD_DECAY_MS } from '../../core/defaults.js';
-import { checked } from '../../core/limits/numeric-options.js';
-import { checkOptions, type OptionNames } from '../../core/option-names.js';
+import { checked } from '../../core/options/numeric-options.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import type { Scored } from './picker.js';
 
 export interface LoadScoreOptions {

@@ -7,7 +7,7 @@ import {
   RETRY_TIMEOUT_COST_TOKENS,
   SUCCESS_REFUND_TOKENS,
 } from '../../core/defaults.js';
-import { checkedNumbers } from '../../core/limits/numeric-options.js';
+import { checkedNumbers } from '../../core/options/numeric-options.js';
 
 export interface RetryBudgetOptions {
   /** The initial and maximum number of tokens in the retry budget. Default: 500, as in the AWS SDKs. */

@@ -1,5 +1,5 @@
 /** An array of counters over a sliding time window. */
-import { SlidingWindow } from '../../core/sliding-window.js';
+import { SlidingWindow } from '../../core/util/sliding-window.js';
 
 export class SlidingCounts {
   readonly #slices: SlidingWindow;

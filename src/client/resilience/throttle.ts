@@ -2,8 +2,8 @@
 import { THROTTLE_WAITING_MAX, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { checked } from '../../core/limits/numeric-options.js';
-import { checkOptions, type OptionNames } from '../../core/option-names.js';
+import { checked } from '../../core/options/numeric-options.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import { FairEntry, FairQueue, type TrafficClass } from './fair-queue.js';
 import { TOKEN_BUCKET, TokenBucket, type TokenBucketOptions } from '../../core/limits/token-bucket.js';
 

@@ -1,6 +1,6 @@
 /** Deletes the keys under a prefix, one page at a time, so that memory does not grow with their number. */
 import { FulcrumError } from '../../core/errors.js';
-import { checkOptions, type OptionNames } from '../../core/option-names.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import { boundProblem } from '../../core/scan/key-range.js';
 import type { Entry } from '../calls/batch.js';
 import { CALL, type CallOptions } from '../calls/options.js';

@@ -6,7 +6,7 @@ import { checkTimeout, refuse } from '../calls/settings.js';
 import { KeyListing, type ListingDeps, type StragglerOptions } from './key-listing.js';
 import { requestPage } from './request-page.js';
 import { rangeOf, type RangeOptions } from './scan-options.js';
-import { lockQueuesAmong } from '../../core/lock-queue.js';
+import { lockQueuesAmong } from '../../core/requests/lock-queue.js';
 import type { PageDeps } from './page-plan.js';
 import { storedReader } from './stored-reader.js';
 

@@ -3,7 +3,7 @@
  * value until an item, size or time limit is reached. A page of keys reads only those that the lists leave in doubt.
  */
 import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
-import { utf8Length } from '../../core/limits.js';
+import { utf8Length } from '../../core/limits/key-value-limits.js';
 import type { Candidate } from '../../core/scan/scan-merge.js';
 import type { ValueEncoding } from '../../core/register/state.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
@@ -13,7 +13,7 @@ import { KeyListing } from './key-listing.js';
 import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan.js';
 import type { GetResult } from '../results.js';
 import type { ScanItem } from './scan-options.js';
-import { isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/lock-queue.js';
+import { isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/requests/lock-queue.js';
 import { withoutDecoding } from './stored-reader.js';
 
 /** The number of values read concurrently: enough to keep the connections busy without starving other calls. */

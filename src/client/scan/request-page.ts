@@ -1,6 +1,6 @@
 /** Sends one request for a page to a node that coordinates the scan. */
 import type { FulcrumError } from '../../core/errors.js';
-import type { PageReply } from '../../core/request.js';
+import type { PageReply } from '../../core/requests/request.js';
 import { ScanCall, type ScanQuery } from '../calls/calls.js';
 import type { Engine } from '../calls/engine.js';
 

@@ -2,7 +2,7 @@
 import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults.js';
 import { boundProblem, endOfPrefix, narrowed, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
-import type { OptionNames } from '../../core/option-names.js';
+import type { OptionNames } from '../../core/options/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
 import { CALL, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';

@@ -1,7 +1,7 @@
 /** Reads one page of a scan from a coordinating node, in as many requests as it takes to fill the page. */
 import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
-import { utf8Length } from '../../core/limits.js';
-import type { PageReply, ValueReply } from '../../core/request.js';
+import { utf8Length } from '../../core/limits/key-value-limits.js';
+import type { PageReply, ValueReply } from '../../core/requests/request.js';
 import { restAfter } from '../../core/scan/key-range.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { toGetResult } from '../results.js';
@@ -9,7 +9,7 @@ import { readListedPage } from './listed-page.js';
 import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan.js';
 import { requestPage } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
-import { isLockQueue, mayBeLockQueue } from '../../core/lock-queue.js';
+import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import { storedReader } from './stored-reader.js';
 
 export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage> {

@@ -1,8 +1,8 @@
 /** The newest state that a session has seen of each key it has read or written. */
 import { compareBallots, isNone, type Micros } from '../../core/register/ballot.js';
 import { isCreatedAbove } from '../../core/session/seen-state.js';
-import type { MutateReply, ValueReply } from '../../core/request.js';
-import { isFound } from '../../core/request.js';
+import type { MutateReply, ValueReply } from '../../core/requests/request.js';
+import { isFound } from '../../core/requests/request.js';
 import { hashOfKey, type KeyHash, type SeenKeyState } from '../../core/session/session-token.js';
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
 

@@ -2,10 +2,10 @@
  * A monotonic read within a session. It starts as an ordinary read. If the reply is older than the state that the
  * session has seen, it polls all replicas until one catches up or the deadline passes.
  */
-import { exponentialBackoffMs } from '../../core/backoff.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { isNone } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
-import type { Reply, ValueReply } from '../../core/request.js';
+import type { Reply, ValueReply } from '../../core/requests/request.js';
 import type { SeenKeyState } from '../../core/session/session-token.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';

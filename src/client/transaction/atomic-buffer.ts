@@ -1,5 +1,5 @@
 /** Holds the checks and writes that an `atomic()` operation and its collection views share. Keys have their prefix. */
-import { checkOptions } from '../../core/option-names.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import { isAddition } from '../../core/register/counter.js';
 import type { Expectation } from '../../core/register/operation.js';
 import { decodeInteger } from '../../core/register/stored-integer.js';

@@ -1,6 +1,6 @@
 /** Notices writes that a transaction's function makes directly through the client, instead of through `tx`. */
 import { FulcrumError } from '../../core/errors.js';
-import type { Warn } from '../../core/warnings.js';
+import type { Warn } from '../../core/options/warnings.js';
 import type { CallStacks } from '../../ports/call-stacks.js';
 import type { Clock } from '../../ports/clock.js';
 

@@ -1,6 +1,6 @@
 /** Combines a transaction's writes to one key into the single write of its item, as if they ran in order. */
 import { FulcrumError } from '../../core/errors.js';
-import { counterError } from '../../core/refusals.js';
+import { counterError } from '../../core/requests/refusals.js';
 import {
   addTo,
   incrementProblem,

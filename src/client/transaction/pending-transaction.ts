@@ -1,5 +1,5 @@
 /** One call of `client.transaction`: runs the function and commits, until the checks hold. */
-import { exponentialBackoffMs } from '../../core/backoff.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Receipt } from '../../core/receipt.js';
 import type { TransactionItem } from '../../core/register/transaction.js';

@@ -3,7 +3,7 @@
  * the node, as `update` does. Keys are reserved one at a time in ascending order, which prevents deadlock. Reservations
  * only avoid conflicts; correctness rests on the checks of the commit.
  */
-import { RESERVATION_MS, type Reservation } from '../../core/reservation.js';
+import { RESERVATION_MS, type Reservation } from '../../core/requests/reservation.js';
 import { pause } from '../calls/aborts.js';
 import { readEncoded, type Snapshot, type UpdateContext } from '../update/key-requests.js';
 import { hasCode } from '../update/update-errors.js';

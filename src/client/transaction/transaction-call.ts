@@ -1,9 +1,9 @@
 import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
-import { computedWritesUnsupported, transactionsUnsupported } from '../../core/refusals.js';
+import { computedWritesUnsupported, transactionsUnsupported } from '../../core/requests/refusals.js';
 import { hasComputedWrite, makeOperation, type Operation } from '../../core/register/operation.js';
-import type { ErrorReply, Reply, Request } from '../../core/request.js';
+import type { ErrorReply, Reply, Request } from '../../core/requests/request.js';
 import { slotKey } from '../../core/transaction/slot.js';
 import { formatTransactionHandle } from '../../core/transaction/transaction-handle.js';
 import { failedKeyOf } from '../../core/transaction/transaction-replies.js';

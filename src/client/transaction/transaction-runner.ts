@@ -1,5 +1,5 @@
 /** The entry point of `client.transaction`: validates a call and tracks it until it ends. */
-import { checkOptions } from '../../core/option-names.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import type { CallStacks } from '../../ports/call-stacks.js';
 import { Aborts } from '../calls/aborts.js';
 import { checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';

@@ -1,14 +1,14 @@
 /** Validates and sends a client's transactions (docs/transactions.md). */
 import { FulcrumError } from '../../core/errors.js';
-import { withoutNestedClaim } from '../../core/nested-failure.js';
-import { checkOptions } from '../../core/option-names.js';
+import { withoutNestedClaim } from '../../core/requests/nested-failure.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import { isHandle } from '../../core/register/operation-id.js';
 import { formatVersion, NO_VERSION } from '../../core/register/version.js';
-import type { MutateReply, PageReply, Reply, ValueReply } from '../../core/request.js';
+import type { MutateReply, PageReply, Reply, ValueReply } from '../../core/requests/request.js';
 import { SlotChoice } from '../../core/transaction/slot-choice.js';
 import { parseTransactionHandle } from '../../core/transaction/transaction-handle.js';
-import { transactionProblem } from '../../core/transaction-limits.js';
+import { transactionProblem } from '../../core/requests/transaction-limits.js';
 import { snapshotIn, sumsByKey } from '../../core/transaction/transaction-replies.js';
 import { transactionOf, type TransactionAction, type TransactionItem } from '../../core/register/transaction.js';
 import type { Random } from '../../ports/random.js';
@@ -22,7 +22,7 @@ import { isHealthy } from '../nodes/node-health.js';
 import { toGetResult, toReceipt, type GetResult } from '../results.js';
 import { TransactionCall } from './transaction-call.js';
 import type { CommitOptions, CommitResult, SnapshotOptions, TransactionResolution } from './types.js';
-import type { Warn } from '../../core/warnings.js';
+import type { Warn } from '../../core/options/warnings.js';
 
 const ABSENT = { kind: 'value', value: null, encoding: 'bytes', version: NO_VERSION, accepted: NO_BALLOT } as const;
 

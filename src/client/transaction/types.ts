@@ -1,5 +1,5 @@
 /** The options and results of transactions. */
-import type { OptionNames } from '../../core/option-names.js';
+import type { OptionNames } from '../../core/options/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
 import { RESOLVE, type CallOptions, type IncrementOptions } from '../calls/options.js';
 import type { Resolution } from '../calls/resolve.js';

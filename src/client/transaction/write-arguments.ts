@@ -1,5 +1,5 @@
 /** Validates the arguments of writes, for both `tx` and `atomic()`. */
-import { checkOptions } from '../../core/option-names.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import { incrementProblem, makeIncrement, type Increment } from '../../core/register/counter.js';
 import { KEEP_EXPIRY } from '../../core/register/operation.js';
 import { TRANSACTION_KEYS_MAX, type ValueWrite } from '../../core/register/transaction.js';

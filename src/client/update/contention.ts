@@ -1,5 +1,5 @@
 /** Remembers the keys that other clients are also updating. An update of such a key reserves it before reading it. */
-import type { Reservation, ReservationAction } from '../../core/reservation.js';
+import type { Reservation, ReservationAction } from '../../core/requests/reservation.js';
 import type { Random } from '../../ports/random.js';
 
 /** Forgetting a key costs at most one conflict. */

@@ -13,7 +13,7 @@
  * Slot names and the marker key are a stored format: all SDK versions must derive the same ones.
  */
 import { FulcrumError } from '../../core/errors.js';
-import { keyProblem } from '../../core/limits.js';
+import { keyProblem } from '../../core/limits/key-value-limits.js';
 import type { Mutation } from '../../core/register/operation.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Resolution } from '../calls/resolve.js';

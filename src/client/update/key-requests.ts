@@ -1,9 +1,9 @@
 /** Sends the reads, conditional writes and outcome lookups that `client.update` needs. */
-import type { Reservation } from '../../core/reservation.js';
+import type { Reservation } from '../../core/requests/reservation.js';
 import type { Level } from '../../core/level.js';
 import type { Mutation } from '../../core/register/operation.js';
 import type { Version } from '../../core/register/version.js';
-import type { Reply, ValueReply } from '../../core/request.js';
+import type { Reply, ValueReply } from '../../core/requests/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Random } from '../../ports/random.js';

@@ -2,8 +2,8 @@
  * Queues the `update` calls of one key. Repeatedly reads the key, runs the queued callbacks in order, and writes the
  * result.
  */
-import { exponentialBackoffMs } from '../../core/backoff.js';
-import { RESERVATION_MS } from '../../core/reservation.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
+import { RESERVATION_MS } from '../../core/requests/reservation.js';
 import { pause } from '../calls/aborts.js';
 import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
 import { expectedVersion, type Invocation, type PendingUpdate } from './pending-update.js';

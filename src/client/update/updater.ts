@@ -1,5 +1,5 @@
 /** The entry point of `client.update`: validates a call and adds it to the queue of its key. */
-import { checkOptions } from '../../core/option-names.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import { Aborts } from '../calls/aborts.js';
 import { UPDATE, type UpdateOptions } from '../calls/options.js';
 import { checkKey, checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';

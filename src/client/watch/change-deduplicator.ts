@@ -4,7 +4,7 @@ import type { KeyChange } from '../../core/watch/change-history.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { GetResult } from '../results.js';
 import type { SharedReads } from './shared-reads.js';
-import { belongsToLock, isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/lock-queue.js';
+import { belongsToLock, isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/requests/lock-queue.js';
 
 /** The last delivered state is kept for at least this many keys. Other keys may be delivered twice. */
 const TRACKED_KEYS = 20_000;

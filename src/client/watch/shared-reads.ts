@@ -1,11 +1,11 @@
 /** Coalesces concurrent reads of the same key by a client's watches. */
 import type { Ballot } from '../../core/register/ballot.js';
-import type { ValueReply } from '../../core/request.js';
+import type { ValueReply } from '../../core/requests/request.js';
 import type { AsyncContext } from '../../ports/async-contexts.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { toGetResult, type GetResult } from '../results.js';
-import type { ReadStored, StoredValue } from '../../core/lock-queue.js';
+import type { ReadStored, StoredValue } from '../../core/requests/lock-queue.js';
 
 interface SharedRead {
   /** The result, decoded separately for each caller. */

@@ -1,5 +1,5 @@
 /** The options of `watch` and the changes that it delivers. */
-import type { OptionNames } from '../../core/option-names.js';
+import type { OptionNames } from '../../core/options/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
 import { rangeOf, type RangeOptions } from '../scan/scan-options.js';
 import { keyAfter, type KeyRange } from '../../core/scan/key-range.js';

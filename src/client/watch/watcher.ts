@@ -1,5 +1,5 @@
 /** One watch: receives changed keys from the nodes, reads their values, and delivers them in order. */
-import { exponentialBackoffMs } from '../../core/backoff.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';

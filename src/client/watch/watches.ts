@@ -1,6 +1,6 @@
 /** Manages one client's watches: validates their options and ends them when the client closes. */
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
-import { checkOptions } from '../../core/option-names.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { AsyncContext } from '../../ports/async-contexts.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
@@ -14,7 +14,7 @@ import type { KeyListener } from './key-listener.js';
 import { Watcher, type WatcherDeps } from './watcher.js';
 import { WatchCursors } from './watch-cursors.js';
 import { WATCH, watchedRange, type WatchOptions } from './watch-options.js';
-import { lockQueuesAmong, mayBeLockQueue } from '../../core/lock-queue.js';
+import { lockQueuesAmong, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 
 interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads'> {

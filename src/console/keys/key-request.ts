@@ -1,6 +1,6 @@
 /** Validates the body of POST /api/keys. */
 import { invalidArgument } from '../../core/errors.js';
-import { isTtl, keyProblem } from '../../core/limits.js';
+import { isTtl, keyProblem } from '../../core/limits/key-value-limits.js';
 import type { KeyRequest } from './key-api.js';
 
 type Fields = Readonly<Record<string, unknown>>;

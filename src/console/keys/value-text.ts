@@ -1,8 +1,8 @@
 /** Converts values to editable text and back, without changing their type or content. */
 import { isUtf8 } from 'node:buffer';
-import { DecodeBudget } from '../../core/decode-budget.js';
+import { DecodeBudget } from '../../core/values/decode-budget.js';
 import { invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
-import { JsonSizeBudget, toJson, valueFromJsonText } from '../../core/json-value.js';
+import { JsonSizeBudget, toJson, valueFromJsonText } from '../../core/values/json-value.js';
 import type { ValueText } from './key-api.js';
 
 const PREVIEW_LENGTH = 200;

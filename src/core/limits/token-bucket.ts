@@ -1,6 +1,6 @@
 /** Token bucket rate limiting. */
-import { checked } from './numeric-options.js';
-import { checkOptions, type OptionNames } from '../option-names.js';
+import { checked } from '../options/numeric-options.js';
+import { checkOptions, type OptionNames } from '../options/option-names.js';
 
 /** The result of admitting a call. A rejected call gets a {@link Refusal}. */
 export interface Grant {

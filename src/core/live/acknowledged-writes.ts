@@ -3,7 +3,7 @@
  * slot that holds its last few writes, and a colliding key takes the slot over.
  */
 import type { Micros } from '../register/ballot.js';
-import { hashText } from '../hash.js';
+import { hashText } from '../util/hash.js';
 import type { Version } from '../register/version.js';
 
 export interface AcknowledgedWrite {

@@ -1,7 +1,7 @@
 /** Merges the nodes' latest one-second samples into cluster-wide statistics. */
 import { mergeLatencies } from './latency-counts.js';
 import { LEVELS } from '../level.js';
-import { policyAgreement, type PolicyAgreement } from '../policy-agreement.js';
+import { policyAgreement, type PolicyAgreement } from './policy-agreement.js';
 import {
   TRANSACTION_CALLS,
   type Behind,

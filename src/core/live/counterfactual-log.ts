@@ -5,7 +5,7 @@ import { COUNTERFACTUAL_WINDOW_MS } from '../defaults.js';
 import { PeerLatencySamples, type NodeDelay, type TimedWrite } from './peer-latency-samples.js';
 import { LEVELS, perLevel } from '../level.js';
 import type { LiveSample } from './live-sample.js';
-import { SlidingWindow } from '../sliding-window.js';
+import { SlidingWindow } from '../util/sliding-window.js';
 import { withoutUnknownShares } from './unverified-reads.js';
 
 const SLICES = 6;

@@ -1,5 +1,5 @@
 /** Counts a node's application keys that have a value, from one scan of the store and the writes that run alongside it. */
-import { isReserved } from '../idempotency-record.js';
+import { isReserved } from '../idempotency/idempotency-record.js';
 import { compareKeys } from '../scan/key-range.js';
 
 export class KeyCounter {

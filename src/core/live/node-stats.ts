@@ -1,5 +1,5 @@
 /** A node's status and counters: the single source for Admin.Status, /readyz, /metrics and live samples. */
-import type { DiskLevel } from '../disk-space.js';
+import type { DiskLevel } from '../storage/disk-space.js';
 import type { ErrorCode } from '../errors.js';
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';

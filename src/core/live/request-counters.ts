@@ -2,7 +2,7 @@
 import type { ErrorCode } from '../errors.js';
 import { LEVELS, perLevel, type Level } from '../level.js';
 import type { OperationKind, ReceiptShape } from '../receipt.js';
-import type { Reply } from '../request.js';
+import type { Reply } from '../requests/request.js';
 import { TRANSACTION_CALLS, type LevelSample, type TransactionCall, type TransactionSample } from './live-sample.js';
 import { LATENCY_BOUNDS_SECONDS, type RequestStats } from './node-stats.js';
 import { TrafficCounter } from './traffic-counter.js';

@@ -1,6 +1,6 @@
 /** Counts one kind of client request during one sampling interval. */
 import { mayDiverge, type Guarantee, type ReceiptShape } from '../receipt.js';
-import type { Reply } from '../request.js';
+import type { Reply } from '../requests/request.js';
 import { LatencyCounts } from './latency-counts.js';
 import type { Traffic } from './live-sample.js';
 import { sumCounts } from './sum-counts.js';

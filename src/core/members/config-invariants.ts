@@ -4,7 +4,7 @@
  * loss on a node that had missed some changes.
  */
 import { violated, type Invariant, type OnFatal } from '../invariants.js';
-import type { Membership } from '../ring.js';
+import type { Membership } from '../placement/ring.js';
 import type { MembershipConfig } from './membership-config.js';
 import { sameMembership } from './membership.js';
 import type { Layout } from './rebalance-plan.js';

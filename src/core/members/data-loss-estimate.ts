@@ -1,6 +1,6 @@
 /** Estimates the fraction of keys affected if some nodes lose their data. */
 import { majority } from '../level.js';
-import { Ring, type Membership } from '../ring.js';
+import { Ring, type Membership } from '../placement/ring.js';
 
 interface Loss {
   /** The fraction of keys that are unavailable because they have no majority left. */

@@ -2,7 +2,7 @@
  * Compares memberships. Nodes that disagree on the membership could form disjoint majorities and lose acknowledged
  * writes.
  */
-import type { Membership } from '../ring.js';
+import type { Membership } from '../placement/ring.js';
 import { zoneOf } from '../placement/zones.js';
 
 /** Whether the nodes, their zones and the replication factor are the same. */

@@ -1,5 +1,5 @@
 /** Plans the placement of a cluster with zones, one rebalance step at a time (docs/protocol.md rule 23). */
-import type { Membership } from '../ring.js';
+import type { Membership } from '../placement/ring.js';
 import { adjustPlacement, repairPlacement } from '../placement/adjust-placement.js';
 import { copysets, copysetsNear } from '../placement/copysets.js';
 import { mergedEnds, replicasAt, type HashRanges } from '../placement/hash-ranges.js';

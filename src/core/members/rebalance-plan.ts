@@ -4,7 +4,7 @@
  * new ones catch up.
  */
 import { majority } from '../level.js';
-import { Ring, type Membership, type Move } from '../ring.js';
+import { Ring, type Membership, type Move } from '../placement/ring.js';
 import { firstPlacementStep, nextPlacementStep } from './placement-steps.js';
 import { sameZones } from '../placement/zones.js';
 import { sameMembership } from './membership.js';

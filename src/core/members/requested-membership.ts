@@ -1,7 +1,7 @@
 /** Validates a requested membership change and computes the membership that it asks for. */
 import { NODES_MAX, REPLICAS_DEFAULT, REPLICAS_MAX } from '../defaults.js';
 import { zoneNames, zoneOf, zonesFor, type Zones } from '../placement/zones.js';
-import type { Membership } from '../ring.js';
+import type { Membership } from '../placement/ring.js';
 
 /** A node's addresses, each as host:port. */
 export interface MemberAddress {

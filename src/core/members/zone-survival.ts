@@ -1,6 +1,6 @@
 /** Determines whether a cluster keeps its quorums if a whole zone fails. */
 import { majority } from '../level.js';
-import type { Membership } from '../ring.js';
+import type { Membership } from '../placement/ring.js';
 import { shareOfHashes } from '../placement/hash-ranges.js';
 import { rangesOf } from '../placement/placement-table.js';
 import { nodesIn, zoneNames } from '../placement/zones.js';

@@ -5,7 +5,7 @@
  * fixed timeout at the latest. A flapping link gets a longer probation after each failure, which keeps its status
  * stable.
  */
-import { exponentialBackoffMs } from '../backoff.js';
+import { exponentialBackoffMs } from '../util/backoff.js';
 import {
   ARRIVAL_DEVIATION_MIN_MS,
   DEAD_AFTER_MS,

@@ -1,6 +1,6 @@
 /** Consistent hashing with virtual nodes: the placement of a cluster without zones. */
 import { VIRTUAL_NODES } from '../defaults.js';
-import { hashText } from '../hash.js';
+import { hashText } from '../util/hash.js';
 import type { HashRanges } from './hash-ranges.js';
 
 /** Returns one range per virtual node. Its replicas are the owner and the next distinct nodes on the ring. */

@@ -3,7 +3,7 @@
  * adds a hash of the key, because looking the operation up under another key would wrongly report "not applied".
  */
 import { isWellFormed, type Ballot } from './ballot.js';
-import { hashText } from '../hash.js';
+import { hashText } from '../util/hash.js';
 import type { Form } from './operation.js';
 
 export interface OperationIdentity {

@@ -1,6 +1,6 @@
 /** An operation is one logical write. It keeps its id across all retries (docs/protocol.md, "Terms and symbols"). */
 import type { Ballot, Micros } from './ballot.js';
-import { hashBytes, hashText } from '../hash.js';
+import { hashBytes, hashText } from '../util/hash.js';
 import type { ValueEncoding } from './state.js';
 import { formatVersion, NO_VERSION, sameVersion, type Version } from './version.js';
 import { isAddition, type Increment } from './counter.js';

@@ -1,6 +1,6 @@
 /** A client's request to change or read several keys atomically (docs/protocol.md). */
 import { VALUE_BYTES_MAX } from '../defaults.js';
-import { hashBytes, hashText } from '../hash.js';
+import { hashBytes, hashText } from '../util/hash.js';
 import { isAddition, type Increment } from './counter.js';
 import { pendingBytes } from './intent.js';
 import type { ValueEncoding } from './state.js';

@@ -2,7 +2,7 @@
  * The keys whose Paxos promise or latest operation time is newer than their accepted state. Merkle trees hash only the
  * accepted ballot, so a peer that is catching up needs this separate list (docs/protocol.md rule 18h).
  */
-import { TransientMap } from '../transient-map.js';
+import { TransientMap } from '../util/transient-map.js';
 
 export class AheadKeys {
   readonly #keys = new TransientMap<string, true>();

@@ -4,7 +4,7 @@
  * key.
  */
 import { compareBallots, isNone, NO_BALLOT, type Ballot, type Micros } from '../register/ballot.js';
-import type { Arc } from '../ring.js';
+import type { Arc } from '../placement/ring.js';
 import type { MerkleForest, MerkleRequest } from './merkle-forest.js';
 import { DEPTH, DIGEST_WORDS, FAN_OUT, LEAVES } from './merkle-tree.js';
 

@@ -6,7 +6,7 @@
  * alongside writes. Each key is added once, by the scan or by a write, whichever comes first.
  */
 import { NO_BALLOT, type Ballot } from '../register/ballot.js';
-import { groupAfter, keeps, type Arc } from '../ring.js';
+import { groupAfter, keeps, type Arc } from '../placement/ring.js';
 import { compareKeys } from '../scan/key-range.js';
 import { areNodes, DIGEST_WORDS, MerkleTree, type LeafSums } from './merkle-tree.js';
 

@@ -6,7 +6,7 @@
  * hash and adds the new one. Different key sets collide with probability 2^-64.
  */
 import { isNone, type Ballot } from '../register/ballot.js';
-import { hashText } from '../hash.js';
+import { hashText } from '../util/hash.js';
 
 /** Children of an inner node. */
 export const FAN_OUT = 16;

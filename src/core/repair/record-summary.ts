@@ -4,10 +4,10 @@
  *
  *   layout hash | key count | record count | foreign flag | ahead keys added or removed | leaf sums to add, per tree
  */
-import { hashText } from '../hash.js';
+import { hashText } from '../util/hash.js';
 import { ENTRY_HEAD_BYTES } from '../log/entry.js';
 import { PayloadReader, PayloadWriter } from '../log/payload.js';
-import type { Ring } from '../ring.js';
+import type { Ring } from '../placement/ring.js';
 import type { MerkleForest } from './merkle-forest.js';
 import { LEAF_SUM_WORDS, type LeafSums, type MerkleTree } from './merkle-tree.js';
 

@@ -4,7 +4,7 @@
  *
  *   version 1 | level and direction 1 | range fingerprint 4 | position, UTF-8 | MAC 16
  */
-import { hashText } from '../hash.js';
+import { hashText } from '../util/hash.js';
 import type { KeyRange } from './key-range.js';
 import { LEVELS, type Level } from '../level.js';
 import { splitMac, type Sealed } from './mac.js';

@@ -1,8 +1,8 @@
 /** Key ranges in UTF-8 byte order, and the pages in which a node lists them. */
 import type { Ballot } from '../register/ballot.js';
-import { RESERVED_PREFIX } from '../idempotency-record.js';
+import { RESERVED_PREFIX } from '../idempotency/idempotency-record.js';
 import { KEY_BYTES_MAX } from '../defaults.js';
-import { utf8Length } from '../limits.js';
+import { utf8Length } from '../limits/key-value-limits.js';
 
 /** The half-open range [`from`, `to`). An empty string means unbounded. */
 export interface KeyRange {

@@ -1,5 +1,5 @@
 /** The digest by which replicas compare their rows for a range without sending them. */
-import { hashText } from '../hash.js';
+import { hashText } from '../util/hash.js';
 import type { RangeRow } from './range-rows.js';
 
 const WORD = 2 ** 32;

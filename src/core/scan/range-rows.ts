@@ -2,7 +2,7 @@
 import type { Ballot, Micros } from '../register/ballot.js';
 import type { RecordHeader, ReplicaRecord } from '../register/register.js';
 import type { StateFields } from '../register/state.js';
-import { utf8Length } from '../limits.js';
+import { utf8Length } from '../limits/key-value-limits.js';
 import type { KeyRange } from './key-range.js';
 
 /** The encoded size of a row without its key and value. */

@@ -8,7 +8,7 @@
  */
 import { isWellFormed, sameProcess, type Ballot, type ProcessId } from '../register/ballot.js';
 import type { SeenState } from './seen-state.js';
-import { hashText } from '../hash.js';
+import { hashText } from '../util/hash.js';
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../register/version.js';
 
 export const SESSION_TOKEN_VERSION = 1;

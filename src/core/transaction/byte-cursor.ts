@@ -1,5 +1,5 @@
 /** Sequential encoding of the fields of slots, intents and transaction requests. Integers are big-endian. */
-import { utf8Length } from '../limits.js';
+import { utf8Length } from '../limits/key-value-limits.js';
 import { readIncarnation } from '../register/interned-incarnations.js';
 import {
   INCARNATION_BYTES,

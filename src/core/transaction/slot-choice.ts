@@ -1,8 +1,8 @@
 /** Chooses the slot of a new transaction (docs/protocol.md rule T17). */
-import { idempotencyRecordKey } from '../idempotency-record.js';
+import { idempotencyRecordKey } from '../idempotency/idempotency-record.js';
 import { majority } from '../level.js';
 import type { Transaction } from '../register/transaction.js';
-import type { Ring } from '../ring.js';
+import type { Ring } from '../placement/ring.js';
 import { SLOT_COUNT, slotKey } from './slot.js';
 
 /** Slots with the key's primary save a hop, but fewer than this would concentrate the commits on too few keys. */

@@ -1,5 +1,5 @@
 /** Slots: the reserved keys in which transactions commit (docs/protocol.md rules T4, T6, T9 and T12). */
-import { RESERVED_PREFIX } from '../idempotency-record.js';
+import { RESERVED_PREFIX } from '../idempotency/idempotency-record.js';
 import type { Micros } from '../register/ballot.js';
 import type { Version } from '../register/version.js';
 import { sameAttempt, type AttemptId } from '../register/intent.js';

@@ -1,10 +1,10 @@
 /** The replies to transactions and to their steps. They reuse the reply kinds of single keys and scans. */
 import type { ReceiptShape } from '../receipt.js';
-import { counterError, type Found } from '../refusals.js';
+import { counterError, type Found } from '../requests/refusals.js';
 import { NO_BALLOT } from '../register/ballot.js';
 import { isAddition, type CounterFailure } from '../register/counter.js';
 import { NO_VERSION } from '../register/version.js';
-import type { ErrorReply, MutateReply, PageReply, Reply, ValueReply } from '../request.js';
+import type { ErrorReply, MutateReply, PageReply, Reply, ValueReply } from '../requests/request.js';
 import type { Transaction } from '../register/transaction.js';
 
 /** Answers a lock that does not wait for another attempt's intent, and a tentative put whose condition failed. */

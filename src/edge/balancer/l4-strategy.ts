@@ -1,6 +1,6 @@
 /** Load-balancing strategies: pure functions that pick a node for a new connection. */
 import { PowerOfTwo } from '../../client/resilience/picker.js';
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 
 export const L4_STRATEGIES = ['least-connections', 'round-robin', 'power-of-two', 'source-hash'] as const;
 /**

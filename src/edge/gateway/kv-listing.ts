@@ -4,7 +4,7 @@ import type { Page, PageOptions } from '../../client/scan/scan-options.js';
 import type { GatewayResponse, GatewayRequest } from './exchange.js';
 import { forwardedPrefix } from './forwarded-prefix.js';
 import { JSON_TYPE } from '../http-server.js';
-import { JsonSizeBudget, toJson } from '../../core/json-value.js';
+import { JsonSizeBudget, toJson } from '../../core/values/json-value.js';
 import { checkNames, flagOf, levelOf, numberOf } from './kv-query.js';
 
 const NAMES = ['from', 'to', 'limit', 'cursor', 'offset', 'reverse', 'level'] as const;

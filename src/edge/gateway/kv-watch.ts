@@ -4,7 +4,7 @@ import type { WatchedChange } from '../../client/watch/watch-options.js';
 import type { Watcher } from '../../client/watch/watcher.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { GatewayResponse, GatewayRequest } from './exchange.js';
-import { toJson } from '../../core/json-value.js';
+import { toJson } from '../../core/values/json-value.js';
 import { checkNames, flagOf } from './kv-query.js';
 
 const NAMES = ['watch', 'from', 'to', 'cursor', 'snapshot'] as const;

@@ -1,5 +1,5 @@
 /** Converts errors to HTTP problem details (RFC 9457), including the fields of FulcrumError. */
-import { isDiskFullError } from '../../core/disk-space.js';
+import { isDiskFullError } from '../../core/storage/disk-space.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import { TooLarge, UnsupportedCoding, type GatewayResponse } from './exchange.js';
 

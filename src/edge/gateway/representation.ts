@@ -3,10 +3,10 @@
  * for types that JSON lacks (json-value.ts), so the SDK and the gateway can read each other's values.
  */
 import type { Receipt } from '../../core/receipt.js';
-import { DecodeBudget } from '../../core/decode-budget.js';
+import { DecodeBudget } from '../../core/values/decode-budget.js';
 import { invalidArgument } from '../../core/errors.js';
 import { JSON_TYPE } from '../http-server.js';
-import { toJson, valueFromJsonText } from '../../core/json-value.js';
+import { toJson, valueFromJsonText } from '../../core/values/json-value.js';
 
 interface Representation {
   readonly type: string;

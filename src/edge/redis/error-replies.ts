@@ -1,5 +1,5 @@
 /** Converts Fulcrum errors to Redis errors: a prefix that clients recognize, followed by the message. */
-import { isDiskFullError } from '../../core/disk-space.js';
+import { isDiskFullError } from '../../core/storage/disk-space.js';
 import { FulcrumError, messageOf, type ErrorCode } from '../../core/errors.js';
 import { ErrorReply } from './resp/reply.js';
 

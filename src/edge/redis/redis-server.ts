@@ -2,7 +2,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
-import { isLoopback } from '../../core/insecure-bind.js';
+import { isLoopback } from '../../core/access/insecure-bind.js';
 import type { Tls } from '../../ports/tls.js';
 import { listen } from '../http-server.js';
 import { certificateOf, routeByFirstByte, startCertificateReload } from '../tls-detection.js';

@@ -1,5 +1,5 @@
 /** Maps a node's disk statistics to Prometheus metrics. */
-import { isFull } from '../../core/disk-space.js';
+import { isFull } from '../../core/storage/disk-space.js';
 import type { DiskStats, SpaceStats } from '../../core/live/node-stats.js';
 import type { MetricFamily } from '../../ports/metrics.js';
 import { counter, counters, gauge, gauges, sample } from '../metric-families.js';

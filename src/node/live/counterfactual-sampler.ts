@@ -9,7 +9,7 @@ import type { ActualAnswer } from '../../core/live/counterfactual-read.js';
 import type { WriteObservation } from '../../core/live/counterfactual-tally.js';
 import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples.js';
 import { LEVELS, requiredReplicas, type Level } from '../../core/level.js';
-import type { Reply, ValueReply } from '../../core/request.js';
+import type { Reply, ValueReply } from '../../core/requests/request.js';
 import { Sampler, samplesPerSecond } from '../../core/live/sampler.js';
 import { freshnessOf, type Freshness } from '../../core/live/unverified-reads.js';
 import type { PendingRequest } from '../requests/pending-request.js';

@@ -1,13 +1,13 @@
 /** Live statistics of a node: counters for metrics, and one sample per second for subscribers. */
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
-import { isReserved } from '../../core/idempotency-record.js';
+import { isReserved } from '../../core/idempotency/idempotency-record.js';
 import type { Level } from '../../core/level.js';
 import type { LiveSample, TransactionCall } from '../../core/live/live-sample.js';
 import type { LiveStats, NodeState, RequestStats } from '../../core/live/node-stats.js';
 import { RequestCounters } from '../../core/live/request-counters.js';
 import { Watchers, type LiveWatcher } from '../../core/live/watchers.js';
 import { defaultLevel, type Policy } from '../../core/policy.js';
-import { USERS_KEY } from '../../core/permissions.js';
+import { USERS_KEY } from '../../core/access/permissions.js';
 import {
   isRangeRequest,
   type GetRequest,
@@ -15,7 +15,7 @@ import {
   type Reply,
   type Request,
   type ValueReply,
-} from '../../core/request.js';
+} from '../../core/requests/request.js';
 import type { LiveSource } from '../../ports/admin.js';
 import type { Timer } from '../../ports/clock.js';
 import { CounterfactualSampler } from './counterfactual-sampler.js';

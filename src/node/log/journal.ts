@@ -5,7 +5,7 @@
  * The bytes are stored in numbered chunks, which count only once a checkpoint entry refers to them. Releases without
  * journals write checkpoint entries without that reference, which marks the chunks as stale.
  */
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 import type { Checksum } from '../../core/log/entry.js';
 import { PayloadReader } from '../../core/log/payload.js';
 import { writeUint32 } from '../../core/register/packed-numbers.js';

@@ -4,7 +4,7 @@
  * A key is added when its record is flushed, before the record leaves the memtable. After a crash, the saved filter
  * lacks the keys flushed since the last checkpoint, but replay puts their records into the memtable again.
  */
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 import { BloomFilter } from '../../core/log/bloom-filter.js';
 import { readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
 import type { Clock, Timer } from '../../ports/clock.js';

@@ -1,5 +1,5 @@
 /** Repeats storage operations that fail with a {@link TransientFailure}, with exponential backoff. */
-import { TransientFailure } from '../../core/transient-failure.js';
+import { TransientFailure } from '../../core/storage/transient-failure.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 

@@ -1,5 +1,5 @@
 /** Crash recovery: opens a node's write-ahead log (WAL) and replays the entries after the last checkpoint. */
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 import type { OnFatal } from '../../core/invariants.js';
 import { PayloadReader } from '../../core/log/payload.js';
 import { isDamaged } from '../../core/register/damaged-record.js';

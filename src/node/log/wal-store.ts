@@ -9,7 +9,7 @@ import { PayloadWriter } from '../../core/log/payload.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
-import { TransientFailure } from '../../core/transient-failure.js';
+import { TransientFailure } from '../../core/storage/transient-failure.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import type {

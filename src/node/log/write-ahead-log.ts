@@ -1,8 +1,8 @@
 /** The segment files of the write-ahead log (WAL). A segment is reused once a checkpoint covers all its entries. */
-import { SEGMENT_BYTES_MIN } from '../../core/disk-space.js';
+import { SEGMENT_BYTES_MIN } from '../../core/storage/disk-space.js';
 import { violated, type OnFatal } from '../../core/invariants.js';
 import { entriesIn, isTorn, isTruncated, sealEntry, contiguousEntriesAfter } from '../../core/log/entry.js';
-import { TransientFailure } from '../../core/transient-failure.js';
+import { TransientFailure } from '../../core/storage/transient-failure.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 
 /** Segment size. An entry may extend past it; the next entry then starts another segment. */

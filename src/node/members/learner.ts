@@ -17,9 +17,9 @@ import {
   type TransferredRecord,
 } from '../../core/register/replica-catch-up.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
-import { MEMBERSHIP_KEY, type Arc, type Ring } from '../../core/ring.js';
-import { requestFromPeer, requestFromReplica } from '../repair/peer-request.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
+import { MEMBERSHIP_KEY, type Arc, type Ring } from '../../core/placement/ring.js';
+import { requestFromPeer, requestFromReplica } from '../requests/peer-request.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { TransferThrottle } from '../repair/transfer-throttle.js';
 import type { KeyRepair } from '../repair/key-repair.js';
 import { TreeComparison, type RepairAction } from '../repair/tree-comparison.js';

@@ -9,7 +9,7 @@ import {
   type VoterId,
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
-import { isVoterOrLeaving, keeps, type Arc, type Ring } from '../../core/ring.js';
+import { isVoterOrLeaving, keeps, type Arc, type Ring } from '../../core/placement/ring.js';
 import type { PeerWalPositions } from '../peers/peer-wal-positions.js';
 import { membershipConfigEntry } from '../replica/persistent-metadata.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';

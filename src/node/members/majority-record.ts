@@ -4,9 +4,9 @@ import { majority } from '../../core/level.js';
 import { isNone, sameBallot } from '../../core/register/ballot.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
 import type { Inspection } from '../../core/repair/repair-message.js';
-import type { Ring } from '../../core/ring.js';
-import { requestFromPeer } from '../repair/peer-request.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
+import type { Ring } from '../../core/placement/ring.js';
+import { requestFromPeer } from '../requests/peer-request.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { KeyRepair } from '../repair/key-repair.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 

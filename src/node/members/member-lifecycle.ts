@@ -16,9 +16,9 @@ import {
 } from '../../core/members/membership-config.js';
 import { memberStatusOf, type MemberPhase, type MemberStatus } from '../../core/members/member-status.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
-import { isVoterOrLeaving, type Arc } from '../../core/ring.js';
+import { isVoterOrLeaving, type Arc } from '../../core/placement/ring.js';
 import type { Timer } from '../../ports/clock.js';
-import { requestFromPeer } from '../repair/peer-request.js';
+import { requestFromPeer } from '../requests/peer-request.js';
 import {
   dataLossEntry,
   newClusterEntry,

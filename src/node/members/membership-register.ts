@@ -3,11 +3,11 @@ import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { ErrorDetails } from '../../core/errors.js';
 import type { OnFatal } from '../../core/invariants.js';
 import { assertConfigChange } from '../../core/members/config-invariants.js';
-import { MEMBERSHIP_KEY } from '../../core/ring.js';
+import { MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import type { MembershipConfig } from '../../core/members/membership-config.js';
 import { makeOperation, type Expectation } from '../../core/register/operation.js';
 import type { Micros } from '../../core/register/ballot.js';
-import type { GetRequest } from '../../core/request.js';
+import type { GetRequest } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 

@@ -2,7 +2,7 @@
  * Tracks each peer's report on whether this node's write-ahead log (WAL) has lost entries, and which peers know this
  * node's voting status (docs/protocol.md rule 2).
  */
-import type { Ring } from '../../core/ring.js';
+import type { Ring } from '../../core/placement/ring.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface PeerWalReportsDeps {

@@ -7,9 +7,9 @@ import { nextBatchSize } from '../../core/peers/batch-size.js';
 import { isWellFormedRecord, transferBytes, type StreamedRecord } from '../../core/register/replica-catch-up.js';
 import { DEPTH, DIGEST_WORDS } from '../../core/repair/merkle-tree.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { MerkleIndex } from '../repair/merkle-index.js';
-import { requestFromPeer } from '../repair/peer-request.js';
+import { requestFromPeer } from '../requests/peer-request.js';
 import type { TransferThrottle } from '../repair/transfer-throttle.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 

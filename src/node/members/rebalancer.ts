@@ -12,10 +12,10 @@ import {
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
-import { isLeaving, type Arc, type Ring } from '../../core/ring.js';
+import { isLeaving, type Arc, type Ring } from '../../core/placement/ring.js';
 import type { Timer } from '../../ports/clock.js';
-import { requestFromPeer } from '../repair/peer-request.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
+import { requestFromPeer } from '../requests/peer-request.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { Learner, SyncTask } from './learner.js';
 import type { MembershipRegister } from './membership-register.js';

@@ -4,9 +4,9 @@ import {
   type MembershipConfig,
   type TransactionStatus,
 } from '../../core/members/membership-config.js';
-import * as refusals from '../../core/refusals.js';
-import type { ErrorReply } from '../../core/request.js';
-import { MEMBERSHIP_KEY } from '../../core/ring.js';
+import * as refusals from '../../core/requests/refusals.js';
+import type { ErrorReply } from '../../core/requests/request.js';
+import { MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import { reachesMajority, type CoordinatorContext, type Ticking } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import type { MemberLifecycle } from './member-lifecycle.js';

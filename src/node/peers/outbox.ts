@@ -2,7 +2,7 @@
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { BackgroundMessage } from '../../core/repair/repair-message.js';
-import { sizeOf, type Request } from '../../core/request.js';
+import { sizeOf, type Request } from '../../core/requests/request.js';
 import { PendingReplies, type ReplySink } from './pending-replies.js';
 
 export type LinkMessage = PeerMessage | Request | BackgroundMessage;

@@ -11,7 +11,7 @@ import type { WalPosition } from '../../core/members/wal-position.js';
 import type { LinkStats } from '../../core/live/node-stats.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { BackgroundMessage } from '../../core/repair/repair-message.js';
-import type { Request } from '../../core/request.js';
+import type { Request } from '../../core/requests/request.js';
 import { supportsFeature, type WireFeature } from '../../core/wire-version.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';

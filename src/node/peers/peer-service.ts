@@ -2,7 +2,7 @@
 import type { WalPosition } from '../../core/members/wal-position.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
-import type { Reply, Request } from '../../core/request.js';
+import type { Reply, Request } from '../../core/requests/request.js';
 import type { RangeMessage } from '../../core/scan/range-rows.js';
 import type { UserListVersion } from '../../ports/access.js';
 import type { Clock } from '../../ports/clock.js';

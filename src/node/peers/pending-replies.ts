@@ -1,7 +1,7 @@
 /** Tracks the outstanding replies to one sent frame and routes each reply to its handler. */
 import type { ReplyOrSilence } from '../../core/register/peer-message.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
-import type { Reply } from '../../core/request.js';
+import type { Reply } from '../../core/requests/request.js';
 import type { ReplyFrame } from '../../ports/peers.js';
 
 /** A peer's reply to one message. */

@@ -6,7 +6,7 @@
  *
  *   commit (8) | size in lines (4) | key hash (4) | key length (4) | record length (4) | key (UTF-16) | record
  */
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { RecordReadMode, RecordCodec } from '../../ports/codecs.js';

@@ -6,7 +6,7 @@
 import { ANTI_ENTROPY_PERIOD_MS, ANTI_ENTROPY_YOUNG_MS } from '../../core/defaults.js';
 import type { LeafDifference } from '../../core/repair/merkle-comparison.js';
 import type { RepairWatermarks } from '../../core/repair/repair-watermarks.js';
-import { sharedBy, type Ring } from '../../core/ring.js';
+import { sharedBy, type Ring } from '../../core/placement/ring.js';
 import { PeriodicTask } from './periodic-task.js';
 import type { KeyRepair } from './key-repair.js';
 import { watermarksEntry } from '../replica/persistent-metadata.js';

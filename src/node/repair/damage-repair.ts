@@ -1,5 +1,5 @@
 /** Tracks this node's damaged records, and replaces each with a copy from another replica (docs/protocol.md rule 28c). */
-import { exponentialBackoffMs } from '../../core/backoff.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import type { DamageStats } from '../../core/live/damage-stats.js';
 import type { Seed } from '../../core/register/adopt-state.js';
 import { compareBallots } from '../../core/register/ballot.js';
@@ -8,9 +8,9 @@ import type { TransferredRecord } from '../../core/register/replica-catch-up.js'
 import type { Store } from '../../ports/store.js';
 import type { RecordChange } from '../replica/record-watcher.js';
 import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
-import { forEachLimited } from './for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { KeyRepair } from './key-repair.js';
-import { requestFromPeer } from './peer-request.js';
+import { requestFromPeer } from '../requests/peer-request.js';
 import { PeriodicTask } from './periodic-task.js';
 
 interface DamageRepairDeps {

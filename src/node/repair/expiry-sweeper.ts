@@ -6,8 +6,8 @@
 import { SWEEP_BATCH, SWEEP_BUSY_PAUSE_MS, SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { makeOperation } from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import type { Reply } from '../../core/request.js';
-import type { Ring } from '../../core/ring.js';
+import type { Reply } from '../../core/requests/request.js';
+import type { Ring } from '../../core/placement/ring.js';
 import type { Version } from '../../core/register/version.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Expiry, Store } from '../../ports/store.js';
@@ -15,7 +15,7 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import { IndexPasses, type IndexPass } from './index-passes.js';
 import { PeriodicTask } from './periodic-task.js';
-import { forEachLimited } from './for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 
 interface ExpirySweeperDeps {
   readonly context: CoordinatorContext;

@@ -13,7 +13,7 @@ import type { State } from '../../core/register/state.js';
 import type { MetadataCodec } from '../../ports/codecs.js';
 import type { MetadataChange, Store } from '../../ports/store.js';
 import { PeriodicTask } from './periodic-task.js';
-import { forEachLimited } from './for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { KeyRepair } from './key-repair.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 

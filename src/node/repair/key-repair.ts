@@ -7,9 +7,9 @@ import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ball
 import type { Seed } from '../../core/register/adopt-state.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
-import type { Ring } from '../../core/ring.js';
+import type { Ring } from '../../core/placement/ring.js';
 import type { State } from '../../core/register/state.js';
-import { requestFromPeer, requestFromReplica } from './peer-request.js';
+import { requestFromPeer, requestFromReplica } from '../requests/peer-request.js';
 import type { PeerAnswer } from '../peers/pending-replies.js';
 import { holdsData, isClusterMetadata } from '../replica/space-policy.js';
 import { SlowPath } from '../requests/slow-path.js';

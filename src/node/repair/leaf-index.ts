@@ -6,7 +6,7 @@ import { keyOfLeafIndexName, leafPrefix, leafIndexName } from '../../core/repair
 import type { Timer } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
-import { forEachLimited } from './for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 
 export interface LeafIndexDeps {
   readonly context: Pick<CoordinatorContext, 'clock'> & {

@@ -8,9 +8,9 @@ import { DIGEST_WORDS, leafAt, leafHashOf } from '../../core/repair/merkle-tree.
 import { changeHashOf } from '../../core/repair/recent-changes.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
-import { forEachLimited } from './for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { MerkleIndex } from './merkle-index.js';
-import { requestFromPeer } from './peer-request.js';
+import { requestFromPeer } from '../requests/peer-request.js';
 
 type RecentRequest = Extract<RepairRequest, { readonly kind: 'recent' }>;
 

@@ -1,12 +1,12 @@
 /** One scrub: checks the store's files, then reads every record and repairs the damaged ones. */
-import { isReserved } from '../../core/idempotency-record.js';
+import { isReserved } from '../../core/idempotency/idempotency-record.js';
 import { NO_SCRUB_COUNTS, type ScrubCounts } from '../../core/live/damage-stats.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Store, StoreEntry } from '../../ports/store.js';
 import { REPAIR_CONCURRENCY, type DamageRepair } from './damage-repair.js';
-import { forEachLimited } from './for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 
 const PAGE_RECORDS = 512;
 const BYTES_PER_MS_MAX = (8 * 1024 * 1024) / 1_000;

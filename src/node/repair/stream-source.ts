@@ -1,7 +1,7 @@
 /** Serves the pages of a range stream from the store, in key order. The source keeps no state between pages. */
 import { transferBytes, type StreamedRecord } from '../../core/register/replica-catch-up.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
-import type { Ring } from '../../core/ring.js';
+import type { Ring } from '../../core/placement/ring.js';
 import { keyAfter } from '../../core/scan/key-range.js';
 import type { Store } from '../../ports/store.js';
 import type { MerkleIndex } from './merkle-index.js';

@@ -6,13 +6,13 @@ import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { collectable, inspect } from '../../core/repair/tombstone-gc.js';
 import { COLLECT_BATCH, COLLECT_PERIOD_MS, SWEEP_BUSY_PAUSE_MS } from '../../core/defaults.js';
 import type { Inspection } from '../../core/repair/repair-message.js';
-import type { Ring } from '../../core/ring.js';
+import type { Ring } from '../../core/placement/ring.js';
 import type { Store } from '../../ports/store.js';
 import { IndexPasses, type IndexPass } from './index-passes.js';
 import { TombstoneIndex, type IndexedTombstone } from './tombstone-index.js';
 import { PeriodicTask } from './periodic-task.js';
-import { requestFromPeer } from './peer-request.js';
-import { forEachLimited } from './for-each-limited.js';
+import { requestFromPeer } from '../requests/peer-request.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 

@@ -10,7 +10,7 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { Done, MetadataEntry, Store } from '../../ports/store.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { Replica } from '../replica/replica.js';
-import { forEachLimited } from './for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 
 export interface IndexedTombstone {
   readonly time: Micros;

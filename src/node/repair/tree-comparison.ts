@@ -14,10 +14,10 @@ import {
 } from '../../core/repair/merkle-comparison.js';
 import { RECENT_DEPTH_MAX } from '../../core/repair/recent-changes.js';
 import type { Micros } from '../../core/register/ballot.js';
-import type { Arc } from '../../core/ring.js';
+import type { Arc } from '../../core/placement/ring.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
-import { requestFromPeer } from './peer-request.js';
-import { forEachLimited } from './for-each-limited.js';
+import { requestFromPeer } from '../requests/peer-request.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import { listRecent, type Listing } from './recent-listing.js';
 import type { MerkleIndex } from './merkle-index.js';
 

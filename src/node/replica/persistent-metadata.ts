@@ -2,10 +2,10 @@
  * Encodes and decodes a node's persistent metadata, such as the membership configuration, the policy and the highest
  * ballot of any purged tombstone (docs/protocol.md rules 17 to 19).
  */
-import { utf8Length } from '../../core/limits.js';
+import { utf8Length } from '../../core/limits/key-value-limits.js';
 import { slabAllocator } from '../../core/register/slab-allocator.js';
 import { isIncarnation, isWellFormed, NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
-import type { Membership } from '../../core/ring.js';
+import type { Membership } from '../../core/placement/ring.js';
 import type { ReportedWalPosition } from '../../core/members/wal-position.js';
 import { INITIAL_MEMBERSHIP_CONFIG, type MembershipConfig } from '../../core/members/membership-config.js';
 import { isPolicy, type Policy, type PolicyState } from '../../core/policy.js';

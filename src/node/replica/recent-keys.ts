@@ -2,7 +2,7 @@
  * Remembers roughly which keys were read lately, with one bit per key. It forgets them all once their records would
  * have filled the cache, because caching a key that returns less often would gain nothing.
  */
-import { hashText } from '../../core/hash.js';
+import { hashText } from '../../core/util/hash.js';
 
 /** Approximate cache memory per record, without its value. */
 const RECORD_BYTES = 128;

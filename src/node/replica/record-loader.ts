@@ -3,7 +3,7 @@ import { LOAD_BATCH_MAX } from '../../core/defaults.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import { TransientMap } from '../../core/transient-map.js';
+import { TransientMap } from '../../core/util/transient-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RecordReadMode } from '../../ports/codecs.js';
 import type { Store } from '../../ports/store.js';

@@ -36,7 +36,7 @@ import {
   type ReplicaContext,
 } from '../../core/register/register.js';
 import { factsOf, floorViolation, recordViolation, type ChangeCause } from '../../core/register/record-invariants.js';
-import type { GetRequest } from '../../core/request.js';
+import type { GetRequest } from '../../core/requests/request.js';
 import type { MetadataChange, StoreBatch } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
 import { BulkWriter } from './bulk-writer.js';

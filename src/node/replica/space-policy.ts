@@ -2,14 +2,14 @@
  * Decides what this node's replica still stores when its disk is full (docs/protocol.md rule 29). To the protocol, a
  * refusal is the same as a lost message.
  */
-import { isFull, REPLACEMENT_BYTES_MAX } from '../../core/disk-space.js';
-import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency-record.js';
+import { isFull, REPLACEMENT_BYTES_MAX } from '../../core/storage/disk-space.js';
+import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency/idempotency-record.js';
 import { majority } from '../../core/level.js';
 import { pendingBytes } from '../../core/register/intent.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
 import type { State } from '../../core/register/state.js';
 import { sameVersion } from '../../core/register/version.js';
-import type { Ring } from '../../core/ring.js';
+import type { Ring } from '../../core/placement/ring.js';
 import type { Clock } from '../../ports/clock.js';
 import type { DiskSpace } from '../../ports/disk-space.js';
 import type { PeerLinks } from '../peers/peer-links.js';

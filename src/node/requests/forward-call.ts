@@ -1,10 +1,10 @@
 /** Forwards a request to its key's first reachable replica that is not stopping (docs/protocol.md rule 25f). */
-import { withoutReservation } from '../../core/reservation.js';
-import { withoutNestedClaim } from '../../core/nested-failure.js';
-import { withoutValidation, type Reply } from '../../core/request.js';
+import { withoutReservation } from '../../core/requests/reservation.js';
+import { withoutNestedClaim } from '../../core/requests/nested-failure.js';
+import { withoutValidation, type Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
-import * as refusals from '../../core/refusals.js';
+import * as refusals from '../../core/requests/refusals.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 import { canForwardTo, unsupportedReply } from './increment-support.js';
 import { isTentative, isTransactional } from '../../core/register/operation.js';

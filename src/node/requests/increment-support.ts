@@ -1,7 +1,7 @@
 /** Keeps increments and their results away from nodes and clients that must not get them (docs/protocol.md rule 26). */
-import { computedWritesUnsupported, incrementUnsupported } from '../../core/refusals.js';
+import { computedWritesUnsupported, incrementUnsupported } from '../../core/requests/refusals.js';
 import { hasComputedWrite } from '../../core/register/operation.js';
-import { isIncrement, isTransaction, type Reply, type Request } from '../../core/request.js';
+import { isIncrement, isTransaction, type Reply, type Request } from '../../core/requests/request.js';
 import type { WireFeature } from '../../core/wire-version.js';
 import type { CoordinatorContext } from './coordinator-context.js';
 import type { PendingRequest } from './pending-request.js';

@@ -2,7 +2,7 @@
  * Allows one two-phase Paxos round per key at a time, because concurrent rounds would preempt each other. Writes that
  * queue up in the meantime are combined into one round (docs/protocol.md rule 13).
  */
-import { TransientMap } from '../../core/transient-map.js';
+import { TransientMap } from '../../core/util/transient-map.js';
 import type { Proposer } from '../../core/register/proposer.js';
 
 export interface QueuedCall {

@@ -1,7 +1,7 @@
 /** The state of one in-flight request, which is answered exactly once. */
 import { requiredReplicas, type Level } from '../../core/level.js';
 import type { OperationKind, ReceiptFacts, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
-import type { GetRequest, MutateRequest, Reply } from '../../core/request.js';
+import type { GetRequest, MutateRequest, Reply } from '../../core/requests/request.js';
 import { SELF, type Source } from './request-check.js';
 import { receiptOperation } from '../../core/register/operation.js';
 

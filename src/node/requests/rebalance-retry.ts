@@ -5,7 +5,7 @@
 import { hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { ErrorDetails } from '../../core/errors.js';
 import { majority, requiredReplicas } from '../../core/level.js';
-import { isVoterOrLeaving, MEMBERSHIP_KEY } from '../../core/ring.js';
+import { isVoterOrLeaving, MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import type { PendingRequest } from './pending-request.js';
 import { reachesMajority, type Ticking, type CoordinatorContext } from './coordinator-context.js';
 

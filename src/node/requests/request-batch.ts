@@ -7,7 +7,7 @@ import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../
 import { countBits } from '../../core/level.js';
 import { ACCEPTED } from '../../core/register/peer-message.js';
 import type { ReceiptShape } from '../../core/receipt.js';
-import { sizeOf, type GetRequest, type MutateRequest, type Reply } from '../../core/request.js';
+import { sizeOf, type GetRequest, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { FrameSink } from '../peers/pending-replies.js';
 import type { FrameFactory } from '../peers/peer-links.js';
 import type { PendingRequest } from './pending-request.js';

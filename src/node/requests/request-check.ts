@@ -1,8 +1,8 @@
 /** Validates an untrusted request before it runs. Its key and value were already checked during decoding. */
 import { isWellFormed, type Micros } from '../../core/register/ballot.js';
-import { isReserved, idempotencyKeyProblem } from '../../core/idempotency-record.js';
+import { isReserved, idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
-import { isTtl } from '../../core/limits.js';
+import { isTtl } from '../../core/limits/key-value-limits.js';
 import {
   isStep,
   isTentative,
@@ -11,11 +11,11 @@ import {
   type Form,
   type Mutation,
 } from '../../core/register/operation.js';
-import { isTransaction, type GetRequest, type MutateRequest, type Reply } from '../../core/request.js';
-import * as refusals from '../../core/refusals.js';
+import { isTransaction, type GetRequest, type MutateRequest, type Reply } from '../../core/requests/request.js';
+import * as refusals from '../../core/requests/refusals.js';
 import { incrementProblem } from '../../core/register/counter.js';
 import { slotNumber } from '../../core/transaction/slot.js';
-import { transactionProblem } from '../../core/transaction-limits.js';
+import { transactionProblem } from '../../core/requests/transaction-limits.js';
 
 /** The sender of a request. Clients may not use reserved keys, and a peer's request is never forwarded again. */
 export type Origin = 'client' | 'peer' | 'self';

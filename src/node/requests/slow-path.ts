@@ -3,7 +3,7 @@
  * With no operations to apply, the round rewrites the current value so that the replicas agree on it (rules 9, 16 and
  * 19).
  */
-import { exponentialBackoffMs } from '../../core/backoff.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import {
   CLOCK_BOUND_MS,
   OP_WINDOW_SIZE,
@@ -11,7 +11,7 @@ import {
   SLOW_PATH_BACKOFF_MAX_MS,
   SLOW_PATH_BACKOFF_MIN_MS,
 } from '../../core/defaults.js';
-import { isIdempotencyRecordKey } from '../../core/idempotency-record.js';
+import { isIdempotencyRecordKey } from '../../core/idempotency/idempotency-record.js';
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { majority } from '../../core/level.js';
 import type { Operation } from '../../core/register/operation.js';

@@ -3,7 +3,7 @@
  * before newer writes push them out of the key's operation window (docs/protocol.md rule 6f).
  */
 import type { Ballot } from '../../core/register/ballot.js';
-import { TransientMap } from '../../core/transient-map.js';
+import { TransientMap } from '../../core/util/transient-map.js';
 import type { OwnWrite } from '../replica/owner-path.js';
 
 export interface UncommittedWrite {

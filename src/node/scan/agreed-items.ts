@@ -2,10 +2,10 @@
 import { countBits, requiredReplicas, type Level } from '../../core/level.js';
 import { isConsensus, type Policy } from '../../core/policy.js';
 import type { ReceiptShape } from '../../core/receipt.js';
-import type { ValueReply } from '../../core/request.js';
+import type { ValueReply } from '../../core/requests/request.js';
 import type { MergedRow } from '../../core/scan/range-merge.js';
 import { serverMicros, unreachableOf, type CoordinatorContext } from '../requests/coordinator-context.js';
-import { guaranteeOf } from '../requests/read-receipt.js';
+import { guaranteeOf } from '../reads/read-receipt.js';
 
 /** The last receipt that was built for a replica set. Nearly all keys of a set share it. */
 interface Built {

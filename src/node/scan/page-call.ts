@@ -4,9 +4,9 @@
  */
 import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import type { Level } from '../../core/level.js';
-import { utf8Length } from '../../core/limits.js';
+import { utf8Length } from '../../core/limits/key-value-limits.js';
 import { isConsensus, servesWithoutMajority, type Policy } from '../../core/policy.js';
-import type { ErrorReply, Reply, ScanRequest, ValueReply } from '../../core/request.js';
+import type { ErrorReply, Reply, ScanRequest, ValueReply } from '../../core/requests/request.js';
 import { SPAN_TOMBSTONES_MIN } from '../../core/scan/deleted-spans.js';
 import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
 import type { MergedRow } from '../../core/scan/range-merge.js';

@@ -3,8 +3,8 @@
  * and repeats a read during which the policy or membership changed (docs/protocol.md rule 22).
  */
 import { requiredReplicas, type Level } from '../../core/level.js';
-import * as refusals from '../../core/refusals.js';
-import type { ErrorReply } from '../../core/request.js';
+import * as refusals from '../../core/requests/refusals.js';
+import type { ErrorReply } from '../../core/requests/request.js';
 import { afterSpan, type DeletedSpan, type DeletedSpans } from '../../core/scan/deleted-spans.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import { mergeListings, type MergedRange } from '../../core/scan/range-merge.js';

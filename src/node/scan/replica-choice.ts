@@ -1,6 +1,6 @@
 /** Chooses the nodes that a range read asks: as few as cover every replica set at the requested level. */
 import { majority, type Level } from '../../core/level.js';
-import type { Ring } from '../../core/ring.js';
+import type { Ring } from '../../core/placement/ring.js';
 import { uncovered } from '../../core/scan/scan-merge.js';
 
 /** Choices are cached per combination of usable nodes and level. The cache is cleared at this size. */

@@ -1,7 +1,7 @@
 /** A node's entry points for scans: pages that clients request, and range reads that peers request. */
 import { defaultLevel } from '../../core/policy.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
-import { NO_PAGE, type Reply, type ScanRequest } from '../../core/request.js';
+import { NO_PAGE, type Reply, type ScanRequest } from '../../core/requests/request.js';
 import { DeletedSpans } from '../../core/scan/deleted-spans.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import type { RangeMessage } from '../../core/scan/range-rows.js';

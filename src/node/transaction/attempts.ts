@@ -1,6 +1,6 @@
 /** Repeats lock, validate and commit until a transaction has an outcome (docs/protocol.md rules T4, T5 and T17). */
-import * as refusals from '../../core/refusals.js';
-import type { ErrorReply, MutateReply, MutateRequest, Reply, ValueReply } from '../../core/request.js';
+import * as refusals from '../../core/requests/refusals.js';
+import type { ErrorReply, MutateReply, MutateRequest, Reply, ValueReply } from '../../core/requests/request.js';
 import type { Attempt } from '../../core/register/intent.js';
 import { commitOf, isPaused, withCommit, type CommitEntry, type StampedKey } from '../../core/transaction/slot.js';
 import { isBlocked, isMismatch } from '../../core/transaction/transaction-replies.js';

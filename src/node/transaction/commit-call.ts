@@ -7,16 +7,16 @@ import {
   idempotencyRecordPut,
   type IdempotencyRecord,
   type RecordedOutcome,
-} from '../../core/idempotency-record.js';
-import { areOfDifferentUsers, isSameOperation } from '../../core/operation-user.js';
+} from '../../core/idempotency/idempotency-record.js';
+import { areOfDifferentUsers, isSameOperation } from '../../core/access/operation-user.js';
 import type { ReceiptShape } from '../../core/receipt.js';
-import * as refusals from '../../core/refusals.js';
+import * as refusals from '../../core/requests/refusals.js';
 import { maxBallot, NO_BALLOT } from '../../core/register/ballot.js';
 import { isAddition } from '../../core/register/counter.js';
 import type { LockWrite } from '../../core/register/intent.js';
 import { KEEP_EXPIRY, makeOperation, type Operation } from '../../core/register/operation.js';
 import { NO_VERSION } from '../../core/register/version.js';
-import type { ErrorReply, MutateReply, MutateRequest, Reply } from '../../core/request.js';
+import type { ErrorReply, MutateReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import { checkFailed, isMismatch, withSums } from '../../core/transaction/transaction-replies.js';
 import type { ItemWrite, Transaction } from '../../core/register/transaction.js';
 import { serverMicros } from '../requests/coordinator-context.js';

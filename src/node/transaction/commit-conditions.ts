@@ -1,7 +1,7 @@
 /** What a commit needs in order to get an answer: a majority of its slot, and time (docs/protocol.md rule T17). */
 import { majority } from '../../core/level.js';
-import type { ErrorReply } from '../../core/request.js';
-import { shortfallOf } from '../requests/consensus-reply.js';
+import type { ErrorReply } from '../../core/requests/request.js';
+import { shortfallOf } from '../writes/consensus-reply.js';
 import { reachesMajority, type CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';

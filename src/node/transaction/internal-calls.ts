@@ -1,9 +1,9 @@
 /** The reads and writes of single keys that a transaction is made of. They all need a majority. */
-import { exponentialBackoffMs } from '../../core/backoff.js';
-import * as refusals from '../../core/refusals.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
+import * as refusals from '../../core/requests/refusals.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { Operation } from '../../core/register/operation.js';
-import type { ErrorReply, GetRequest, Reply, ValueReply } from '../../core/request.js';
+import type { ErrorReply, GetRequest, Reply, ValueReply } from '../../core/requests/request.js';
 import type { Lock, Release } from '../../core/register/intent.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';

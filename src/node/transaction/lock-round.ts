@@ -1,5 +1,5 @@
 /** Locks the keys of one attempt, and plans the next one after a conflict (docs/protocol.md rules T5 and T16). */
-import type { Reply } from '../../core/request.js';
+import type { Reply } from '../../core/requests/request.js';
 import { PRIORITY_HOLD_MS, type Attempt, type Lock } from '../../core/register/intent.js';
 import { isMismatch } from '../../core/transaction/transaction-replies.js';
 import type { InternalCalls } from './internal-calls.js';

@@ -2,13 +2,13 @@
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { MembershipConfig } from '../../core/members/membership-config.js';
-import type { ErrorReply } from '../../core/request.js';
-import { MEMBERSHIP_KEY } from '../../core/ring.js';
+import type { ErrorReply } from '../../core/requests/request.js';
+import { MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import { textBytes } from '../../core/transaction/byte-cursor.js';
 import { changedMark, type MarkReport, type MarkRequest, type MarkResult } from '../../core/transaction/mark-change.js';
 import { slotKey } from '../../core/transaction/slot.js';
 import { isBlocked } from '../../core/transaction/transaction-replies.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { TransactionDeps } from './attempts.js';
 import type { SlotView } from './slots.js';
 

@@ -2,7 +2,7 @@
 import type { Version } from '../../core/register/version.js';
 import { sameAttempt, type Attempt, type AttemptId, type Release } from '../../core/register/intent.js';
 import { commitOf, type CommitEntry } from '../../core/transaction/slot.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { InternalCalls } from './internal-calls.js';
 import type { Slots, SlotView } from './slots.js';

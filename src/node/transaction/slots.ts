@@ -1,10 +1,10 @@
 /** Reads and writes slots (docs/protocol.md rules T4 and T6). */
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
-import * as refusals from '../../core/refusals.js';
+import * as refusals from '../../core/requests/refusals.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { LOOK_UP, type Expectation, type Mutation } from '../../core/register/operation.js';
 import { VERSION_INDEX_MAX, versionOf, type Version } from '../../core/register/version.js';
-import type { ErrorReply, Reply } from '../../core/request.js';
+import type { ErrorReply, Reply } from '../../core/requests/request.js';
 import { decodeSlot, encodeSlot } from '../../core/transaction/slot-codec.js';
 import { EMPTY_SLOT, slotKey, type Slot } from '../../core/transaction/slot.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';

@@ -1,13 +1,13 @@
 /** Reads several keys at one instant (docs/protocol.md rule T11). */
-import { countedBytes } from '../../core/limits.js';
+import { countedBytes } from '../../core/limits/key-value-limits.js';
 import type { ReceiptShape } from '../../core/receipt.js';
-import * as refusals from '../../core/refusals.js';
+import * as refusals from '../../core/requests/refusals.js';
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
-import type { ErrorReply, MutateReply, MutateRequest, ValueReply } from '../../core/request.js';
-import { valuesProblem } from '../../core/transaction-limits.js';
+import type { ErrorReply, MutateReply, MutateRequest, ValueReply } from '../../core/requests/request.js';
+import { valuesProblem } from '../../core/requests/transaction-limits.js';
 import { snapshotPage } from '../../core/transaction/transaction-replies.js';
 import type { Transaction } from '../../core/register/transaction.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import { serverMicros } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { Attempts, type TransactionDeps } from './attempts.js';

@@ -1,5 +1,5 @@
 import type { OperationKind, ReceiptShape } from '../../core/receipt.js';
-import type { MutateReply } from '../../core/request.js';
+import type { MutateReply } from '../../core/requests/request.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 

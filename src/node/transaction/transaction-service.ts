@@ -1,5 +1,5 @@
 /** A node's entry point for transactions (docs/protocol.md). */
-import type { MutateRequest } from '../../core/request.js';
+import type { MutateRequest } from '../../core/requests/request.js';
 import { SlotChoice, type ChooseSlot } from '../../core/transaction/slot-choice.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 import type { Transaction } from '../../core/register/transaction.js';

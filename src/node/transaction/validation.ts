@@ -1,11 +1,11 @@
 /** Confirms by reading that the keys which a transaction does not write held at one instant (rules T14 and T15). */
-import { isIdempotencyRecordKey } from '../../core/idempotency-record.js';
-import type { Found } from '../../core/refusals.js';
+import { isIdempotencyRecordKey } from '../../core/idempotency/idempotency-record.js';
+import type { Found } from '../../core/requests/refusals.js';
 import { compareBallots, isNone, sameBallot } from '../../core/register/ballot.js';
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
-import { isFound, type ErrorReply, type ValueReply } from '../../core/request.js';
+import { isFound, type ErrorReply, type ValueReply } from '../../core/requests/request.js';
 import { isBlocked } from '../../core/transaction/transaction-replies.js';
-import { forEachLimited } from '../repair/for-each-limited.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { LockItem } from './lock-round.js';
 
 /** Bounds the data that a transaction has in flight, and that a snapshot reads before it finds its values too large. */

@@ -1,4 +1,4 @@
-import { NO_USERS, userProblem, USERS_MAX, type User, type Users } from '../../core/permissions.js';
+import { NO_USERS, userProblem, USERS_MAX, type User, type Users } from '../../core/access/permissions.js';
 import type { UserChange } from '../../ports/access.js';
 
 /**

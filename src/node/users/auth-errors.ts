@@ -1,6 +1,6 @@
 /** Errors for authentication, authorization and user management. */
 import type { ErrorDetails } from '../../core/errors.js';
-import { may, RIGHTS, type Grants, type Right } from '../../core/permissions.js';
+import { may, RIGHTS, type Grants, type Right } from '../../core/access/permissions.js';
 
 function definite(code: ErrorDetails['code'], message: string, retryable = false): ErrorDetails {
   return { code, message, definite: true, retryable };

@@ -1,5 +1,5 @@
 /** Enforces user permissions. Only the node that receives a request checks it; peers trust forwarded requests. */
-import { pageOfPart, prefixFor, readableParts, type Grants } from '../../core/permissions.js';
+import { pageOfPart, prefixFor, readableParts, type Grants } from '../../core/access/permissions.js';
 import { NO_KEYS } from '../../core/scan/key-range.js';
 import {
   isRangeRequest,
@@ -12,10 +12,10 @@ import {
   type Request,
   type ScanRequest,
   type ValueReply,
-} from '../../core/request.js';
+} from '../../core/requests/request.js';
 import type { Access, Identity } from '../../ports/access.js';
 import type { Caller, Kv } from '../../ports/kv.js';
-import { findInKeyUses, needsAnyWriteRight, REQUIRED_RIGHTS, type KeyRight } from '../../core/required-rights.js';
+import { findInKeyUses, needsAnyWriteRight, REQUIRED_RIGHTS, type KeyRight } from '../../core/access/required-rights.js';
 
 /** The grants and key prefix that authorized the last request. */
 interface Passed {

@@ -17,11 +17,11 @@ import {
   type Right,
   type Users,
   type UserSnapshot,
-} from '../../core/permissions.js';
+} from '../../core/access/permissions.js';
 import { makeOperation, type Expectation } from '../../core/register/operation.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { NO_VERSION, sameVersion, type Version } from '../../core/register/version.js';
-import type { GetRequest, MutateRequest, Reply, ValueReply } from '../../core/request.js';
+import type { GetRequest, MutateRequest, Reply, ValueReply } from '../../core/requests/request.js';
 import type {
   Access,
   Identity,

@@ -5,7 +5,7 @@ import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
 import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { USERS_KEY } from '../../../src/core/permissions.js';
+import { USERS_KEY } from '../../../src/core/access/permissions.js';
 import { State } from '../../../src/core/register/state.js';
 import type { AdminCalls, RecordsRequest } from '../../../src/ports/admin.js';
 import { ballotAt } from '../../core/register/operations.js';

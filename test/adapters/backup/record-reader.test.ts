@@ -1,7 +1,7 @@
 import test from 'ava';
 import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { FulcrumError } from '../../../src/core/errors.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import type { AdminCalls, NodeReport, RecordReport, RecordsRequest } from '../../../src/ports/admin.js';
 import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
 

@@ -7,7 +7,7 @@ import type { Ballot } from '../../../src/core/register/ballot.js';
 import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import { defaultLevel, formOf, type Policy } from '../../../src/core/policy.js';
 import type { Level } from '../../../src/core/level.js';
-import type { GetRequest, MutateRequest, Reply } from '../../../src/core/request.js';
+import type { GetRequest, MutateRequest, Reply } from '../../../src/core/requests/request.js';
 import type { Clock, Timer } from '../../../src/ports/clock.js';
 
 /** A clock that fires timers immediately and advances by their delay. */

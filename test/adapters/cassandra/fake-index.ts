@@ -17,8 +17,8 @@ import { MaintenanceSession } from '../../../src/adapters/cassandra/maintenance-
 import { LIST_KEY, READ_CLOCK } from '../../../src/adapters/cassandra/schema.js';
 import { SeededRandom } from '../../../chaos/measure/seeded-random.js';
 import { FulcrumError, retryableRefusal } from '../../../src/core/errors.js';
-import { hashText } from '../../../src/core/hash.js';
-import type { MutateRequest, Reply } from '../../../src/core/request.js';
+import { hashText } from '../../../src/core/util/hash.js';
+import type { MutateRequest, Reply } from '../../../src/core/requests/request.js';
 import { compareKeys, isInRange, restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Clock } from '../../../src/ports/clock.js';
 

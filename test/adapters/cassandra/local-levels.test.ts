@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Policy } from '../../../src/core/policy.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import { Caller, FakeCassandra } from './fake-cassandra.js';
 
 function inEurope(policy: Policy): Caller {

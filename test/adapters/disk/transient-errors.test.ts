@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
-import { TransientFailure } from '../../../src/core/transient-failure.js';
+import { TransientFailure } from '../../../src/core/storage/transient-failure.js';
 import { STOP_TIMEOUT_MS } from '../../../src/node/log/store-retries.js';
 import type { Store } from '../../../src/ports/store.js';
 import { textOf, textRecord } from '../../conformance/records.js';

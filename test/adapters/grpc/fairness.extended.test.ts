@@ -5,7 +5,7 @@ import { UnreadReplies } from '../../../src/adapters/grpc/reply-queue.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { UNREAD_BYTES_MAX } from '../../../src/core/defaults.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
-import type { Request } from '../../../src/core/request.js';
+import type { Request } from '../../../src/core/requests/request.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import { FakeKv, get, RawClient, startWire, TestPipe } from '../transport-harness.js';
 import { until } from '../../until.js';

@@ -3,7 +3,7 @@ import type { ProcessId } from '../../../src/core/register/ballot.js';
 import type { Layout } from '../../../src/core/members/rebalance-plan.js';
 import type { WalPosition } from '../../../src/core/members/wal-position.js';
 import { WIRE_VERSION_MAX, type SoftwareVersion } from '../../../src/core/wire-version.js';
-import type { Membership } from '../../../src/core/ring.js';
+import type { Membership } from '../../../src/core/placement/ring.js';
 import { LINK_PATH } from '../../../src/adapters/grpc/frame-stream.js';
 import { GrpcLinks } from '../../../src/adapters/grpc/grpc-links.js';
 import type { GrpcServer } from '../../../src/adapters/grpc/grpc-server.js';

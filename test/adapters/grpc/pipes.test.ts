@@ -13,7 +13,7 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../../src/core/defaults.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { until } from '../../until.js';
 import { UnreadStream } from './unread-stream.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';

@@ -8,7 +8,7 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
-import type { ValueReply } from '../../../src/core/request.js';
+import type { ValueReply } from '../../../src/core/requests/request.js';
 import { snapshotPage } from '../../../src/core/transaction/transaction-replies.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { UnaryClient } from '../../integration/calls/unary-client.js';

@@ -8,7 +8,7 @@ import { ACCEPTED, SAME, type PeerReply } from '../../../src/core/register/peer-
 import { KEEP_EXPIRY } from '../../../src/core/register/operation.js';
 import { POLICIES } from '../../../src/core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../src/core/receipt.js';
-import { SCAN_RESULTS, type PageReply, type Reply, type Request } from '../../../src/core/request.js';
+import { SCAN_RESULTS, type PageReply, type Reply, type Request } from '../../../src/core/requests/request.js';
 import { NO_VERSION, versionOf, type Version } from '../../../src/core/register/version.js';
 import type { Heartbeat, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import type { PipeReply, PipeRequest } from '../../../src/ports/pipe.js';

@@ -2,7 +2,7 @@
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { KEEP_EXPIRY, makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import type { State } from '../../../src/core/register/state.js';
-import type { MutateRequest } from '../../../src/core/request.js';
+import type { MutateRequest } from '../../../src/core/requests/request.js';
 import type { Intent, Lock, Release } from '../../../src/core/register/intent.js';
 import { SLOT_COUNT, slotKey, type Slot } from '../../../src/core/transaction/slot.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';

@@ -12,7 +12,7 @@ import {
   encodeRequests,
 } from '../../../src/adapters/wire/pipe-frames.js';
 import { FRAME_BYTES_LIMIT, FRAME_OPERATIONS_MAX } from '../../../src/core/defaults.js';
-import { keyProblem } from '../../../src/core/limits.js';
+import { keyProblem } from '../../../src/core/limits/key-value-limits.js';
 import { State } from '../../../src/core/register/state.js';
 import type { ReplyFrame } from '../../../src/ports/peers.js';
 import type { PipeRequest } from '../../../src/ports/pipe.js';

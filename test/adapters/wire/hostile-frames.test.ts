@@ -11,7 +11,7 @@ import {
 } from '../../../src/adapters/wire/pipe-frames.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { ReceiptShapes } from '../../../src/core/receipt.js';
-import type { PageReply, ValueReply } from '../../../src/core/request.js';
+import type { PageReply, ValueReply } from '../../../src/core/requests/request.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import type { PackedOwnerWrites } from '../../../src/ports/codecs.js';
 import type { PipeReply } from '../../../src/ports/pipe.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { decodeClientFrame, encodeRequests } from '../../../src/adapters/wire/pipe-frames.js';
-import type { Request } from '../../../src/core/request.js';
+import type { Request } from '../../../src/core/requests/request.js';
 import { deleteOperation } from '../../core/register/operations.js';
 
 test('reservations and idempotency keys of one frame stay with their requests', (t) => {

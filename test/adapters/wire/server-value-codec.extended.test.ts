@@ -6,7 +6,7 @@ import { ServerValueCodec } from '../../../src/adapters/wire/server-value-codec.
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { fromValueText } from '../../../src/console/keys/value-text.js';
 import { NESTING_MAX } from '../../../src/core/defaults.js';
-import { toJson } from '../../../src/core/json-value.js';
+import { toJson } from '../../../src/core/values/json-value.js';
 import { valueOf } from '../../../src/edge/gateway/representation.js';
 import { COLLIDING_KEYS, COSTLY_PATTERN, COSTLY_VALUES, TRAILING_BYTE } from './costly-values.js';
 

@@ -11,13 +11,13 @@ import {
 import { decodeState, encodeState } from '../../../src/adapters/wire/state-codec.js';
 import { decodeTransactional, encodeTransactional } from '../../../src/adapters/wire/transaction-codec.js';
 import { INITIAL_MEMBERSHIP_CONFIG, withTransactions } from '../../../src/core/members/membership-config.js';
-import { conditionFailed } from '../../../src/core/refusals.js';
+import { conditionFailed } from '../../../src/core/requests/refusals.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { KEEP_EXPIRY } from '../../../src/core/register/operation.js';
 import { transactionFingerprint, transactionOf } from '../../../src/core/register/transaction.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { sameState, State } from '../../../src/core/register/state.js';
 import { decodeSlot, encodeSlot } from '../../../src/core/transaction/slot-codec.js';

@@ -8,7 +8,7 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';
 import { NO_VERSION, versionOf } from '../../../src/core/register/version.js';
-import { withoutValidation, type Reply, type Request } from '../../../src/core/request.js';
+import { withoutValidation, type Reply, type Request } from '../../../src/core/requests/request.js';
 import { refusalOf } from '../../../src/node/requests/request-check.js';
 
 const ballot = { time: 1_700_000_000_000_000, node: 'n1', incarnation: '0123456789abcdef', sub: 0 };

@@ -4,7 +4,7 @@ import test from 'ava';
 import { Packr } from 'msgpackr';
 import { ServerValueCodec } from '../../../src/adapters/wire/server-value-codec.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { fromJson, parseJson, toJson } from '../../../src/core/json-value.js';
+import { fromJson, parseJson, toJson } from '../../../src/core/values/json-value.js';
 import { fc } from '../../property-testing.js';
 
 const codec = new MsgpackValueCodec();

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { formatLine } from '../../../src/bin/ndjson.js';
 import { FulcrumError } from '../../../src/core/errors.js';
-import { fromJson, parseJson } from '../../../src/core/json-value.js';
+import { fromJson, parseJson } from '../../../src/core/values/json-value.js';
 import { fc } from '../../property-testing.js';
 import { read } from './read.js';
 

@@ -8,7 +8,7 @@ import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { salvageFolders, type ListedKey, type Salvaged } from '../../../src/bin/salvage/salvage-folders.js';
 import { listedRange, type ListedRange } from '../../../src/bin/salvage/salvage-list.js';
-import { hashText } from '../../../src/core/hash.js';
+import { hashText } from '../../../src/core/util/hash.js';
 import type { Mutation } from '../../../src/core/register/operation.js';
 import { applyOwnerWrite } from '../../../src/core/register/owner-path.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';

@@ -9,7 +9,7 @@ import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { INITIAL_MEMBERSHIP_CONFIG } from '../../../src/core/members/membership-config.js';
 import { entriesIn } from '../../../src/core/log/entry.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
-import { USERS_KEY } from '../../../src/core/permissions.js';
+import { USERS_KEY } from '../../../src/core/access/permissions.js';
 import type { Intent } from '../../../src/core/register/intent.js';
 import { formatVersion, versionOf } from '../../../src/core/register/version.js';
 import { encodeSlot } from '../../../src/core/transaction/slot-codec.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Client } from '../../../src/client/client.js';
-import type { GetRequest, MutateRequest } from '../../../src/core/request.js';
+import type { GetRequest, MutateRequest } from '../../../src/core/requests/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
 import { connected, fails, keyOf } from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { MutateRequest } from '../../../src/core/request.js';
+import type { MutateRequest } from '../../../src/core/requests/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
 import { connected, fails, keyOf } from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';

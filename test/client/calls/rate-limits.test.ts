@@ -3,7 +3,7 @@ import test from 'ava';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
 import type { ClientLimit } from '../../../src/core/limits/token-bucket.js';
-import { ClientAdmission } from '../../../src/node/requests/client-admission.js';
+import { ClientAdmission } from '../../../src/node/admission/client-admission.js';
 import { connected, fails, goodReply, keyOf, settled, type Connected } from '../client-fixture.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);

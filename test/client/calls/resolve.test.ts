@@ -1,6 +1,6 @@
 import test from 'ava';
 import { isLookUp } from '../../../src/core/register/operation.js';
-import type { MutateRequest, Reply, Request } from '../../../src/core/request.js';
+import type { MutateRequest, Reply, Request } from '../../../src/core/requests/request.js';
 import { connected, fails, type Connected } from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { errorReply, mutated } from '../fake-cluster.js';

@@ -1,7 +1,7 @@
 /** Bulk calls over one 125 KB/s link that all connections share, in virtual time. */
 import test from 'ava';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import type { ChangeTransport } from '../../../src/ports/changes.js';
 import type { PipeRequest } from '../../../src/ports/pipe.js';
 import { HALF, opening, settled, createFixture } from '../client-fixture.js';

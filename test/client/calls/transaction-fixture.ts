@@ -1,7 +1,7 @@
 /** A client on scripted nodes that support transactions. */
 import { systemStacks } from '../../../src/adapters/system/system-stacks.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { checkFailed } from '../../../src/core/transaction/transaction-replies.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { ClientOptions } from '../../../src/index.js';

@@ -1,7 +1,7 @@
 import test from 'ava';
-import type { MutateRequest } from '../../../src/core/request.js';
-import { outcomeUnknown } from '../../../src/core/refusals.js';
-import { Ring } from '../../../src/core/ring.js';
+import type { MutateRequest } from '../../../src/core/requests/request.js';
+import { outcomeUnknown } from '../../../src/core/requests/refusals.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { snapshotPage } from '../../../src/core/transaction/transaction-replies.js';
 import type { Transaction } from '../../../src/index.js';
 import { RECEIPT } from '../../core/receipts.js';

@@ -1,8 +1,8 @@
 import test from 'ava';
 import * as failures from '../../../src/client/failures.js';
 import { closedFailure, FulcrumError, type ErrorDetails } from '../../../src/core/errors.js';
-import * as refusals from '../../../src/core/refusals.js';
-import type { ErrorReply } from '../../../src/core/request.js';
+import * as refusals from '../../../src/core/requests/refusals.js';
+import type { ErrorReply } from '../../../src/core/requests/request.js';
 import { connected, fails, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { KEEP_EXPIRY } from '../../../src/core/register/operation.js';
-import type { GetRequest, MutateRequest, Reply, Request } from '../../../src/core/request.js';
+import type { GetRequest, MutateRequest, Reply, Request } from '../../../src/core/requests/request.js';
 import { formatVersion, NO_VERSION, sameVersion, versionOf, type Version } from '../../../src/core/register/version.js';
 import { connected, fails, keyOf, type Connected } from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';

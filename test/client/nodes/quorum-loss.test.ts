@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
 import { CUT_OFF_RETRY_MS } from '../../../src/core/defaults.js';
-import { stopping } from '../../../src/core/refusals.js';
+import { stopping } from '../../../src/core/requests/refusals.js';
 import { askedOf, connected, fails, goodReply, keyOf, settled, type Connected } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 

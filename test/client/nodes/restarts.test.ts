@@ -1,6 +1,6 @@
 /** How the client treats nodes that stop and start again, as in a rolling restart. */
 import test from 'ava';
-import { stopping } from '../../../src/core/refusals.js';
+import { stopping } from '../../../src/core/requests/refusals.js';
 import { connected, goodReply, keyOf, settled, type Connected } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 

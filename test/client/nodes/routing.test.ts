@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { connected, fails, keyOf, opening, createFixture } from '../client-fixture.js';
 import { mutated, valueReply } from '../fake-cluster.js';
 

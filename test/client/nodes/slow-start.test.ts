@@ -2,7 +2,7 @@
 import test from 'ava';
 import { SLOW_START_MS } from '../../../src/core/defaults.js';
 import type { Level } from '../../../src/core/level.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { askedOf, connected, goodReply, settled, type Connected } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 

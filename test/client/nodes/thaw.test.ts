@@ -1,6 +1,6 @@
 /** A client process that was frozen while a firewall forgot its connections. */
 import test from 'ava';
-import type { MutateRequest } from '../../../src/core/request.js';
+import type { MutateRequest } from '../../../src/core/requests/request.js';
 import { connected, createFixture, goodReply, keyOf, opening, settled, type Connected } from '../client-fixture.js';
 import type { FakePipe } from '../fake-cluster.js';
 

@@ -1,7 +1,7 @@
 /** Scans and pages on a cluster whose nodes coordinate them. */
 import test from 'ava';
 import { PAGE_BYTES_MAX } from '../../../src/core/defaults.js';
-import { scanUnsupported } from '../../../src/core/refusals.js';
+import { scanUnsupported } from '../../../src/core/requests/refusals.js';
 import type { Page } from '../../../src/index.js';
 import { fails, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';

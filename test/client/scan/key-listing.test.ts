@@ -1,8 +1,8 @@
 import test from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
-import type { Request, Reply } from '../../../src/core/request.js';
-import { Ring } from '../../../src/core/ring.js';
+import type { Request, Reply } from '../../../src/core/requests/request.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { connected, fails, settled, type Connected } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 

@@ -1,6 +1,6 @@
 /** Key listings, counts and deletion by prefix, with nodes that coordinate scans and with older ones. */
 import test from 'ava';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import type { ClientOptions } from '../../../src/index.js';
 import { fails, settled } from '../client-fixture.js';
 import { errorReply, mutated } from '../fake-cluster.js';

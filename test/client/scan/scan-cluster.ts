@@ -12,8 +12,8 @@ import type {
   Request,
   ScanRequest,
   ValueReply,
-} from '../../../src/core/request.js';
-import { Ring } from '../../../src/core/ring.js';
+} from '../../../src/core/requests/request.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { connected, opening, createFixture, type Connected } from '../client-fixture.js';
 import { valueReply, type FakeClusterOptions } from '../fake-cluster.js';

@@ -2,7 +2,7 @@ import test from 'ava';
 import { isAtLeastAsNew, SeenVersions } from '../../../src/client/session/seen-versions.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
-import type { MutateReply, ValueReply } from '../../../src/core/request.js';
+import type { MutateReply, ValueReply } from '../../../src/core/requests/request.js';
 
 const TOGETHER = { time: 9, sub: 0, node: 'n1', incarnation: 'a'.repeat(16) };
 const versionOf = (time: number) => ({ time, incarnation: 'b'.repeat(16), sub: 0, index: 0 });

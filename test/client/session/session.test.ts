@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Session } from '../../../src/client/session/session.js';
 import { FulcrumError } from '../../../src/core/errors.js';
-import type { MutateRequest } from '../../../src/core/request.js';
+import type { MutateRequest } from '../../../src/core/requests/request.js';
 import { Seeded } from '../../chaos/support/seeded.js';
 import { until } from '../../until.js';
 import { connected, fails, opening, createFixture, type Connected } from '../client-fixture.js';

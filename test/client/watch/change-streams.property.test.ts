@@ -6,7 +6,7 @@ import test from 'ava';
 import { ChangeStreams } from '../../../src/client/watch/change-streams.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import type { ChangeLogPositions } from '../../../src/core/watch/gap-detection.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { ChangeListener, ChangePage, ChangeTransport, Following } from '../../../src/ports/changes.js';

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { keyAfter } from '../../../src/core/scan/key-range.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import type { ChangeListener, ChangeTransport } from '../../../src/ports/changes.js';
 import type { Watcher } from '../../../src/client/watch/watcher.js';
 import { WATCHES_MAX } from '../../../src/client/watch/watches.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { KeyCounter } from '../../../src/core/live/key-counter.js';
-import { USERS_KEY } from '../../../src/core/permissions.js';
+import { USERS_KEY } from '../../../src/core/access/permissions.js';
 import { fc } from '../../property-testing.js';
 
 const KEYS = [USERS_KEY, 'a', 'b', 'c', 'd'];

@@ -3,8 +3,8 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { RequestCounters } from '../../../src/core/live/request-counters.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import { ReceiptShapes } from '../../../src/core/receipt.js';
-import type { Reply } from '../../../src/core/request.js';
-import { timeout } from '../../../src/core/refusals.js';
+import type { Reply } from '../../../src/core/requests/request.js';
+import { timeout } from '../../../src/core/requests/refusals.js';
 import { LATENCY_BOUNDS_SECONDS } from '../../../src/core/live/node-stats.js';
 
 const shapes = new ReceiptShapes('PA/EL', 'n1');

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import { hashText } from '../../../src/core/hash.js';
+import { hashText } from '../../../src/core/util/hash.js';
 import {
   withChange,
   withNextPhase,
@@ -9,7 +9,7 @@ import {
 } from '../../../src/core/members/rebalance-plan.js';
 import { withInitialPlacement } from '../../../src/core/members/placement-steps.js';
 import { zoneStatuses } from '../../../src/core/members/zone-survival.js';
-import { groupAfter, Ring, type Membership } from '../../../src/core/ring.js';
+import { groupAfter, Ring, type Membership } from '../../../src/core/placement/ring.js';
 import { Prng } from '../../sim/plan/prng.js';
 
 const KEYS = Array.from({ length: 5_000 }, (_, index) => `key/${index}`);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, index) => `n${index + 1}`);
 const keys = Array.from({ length: 500 }, (_, index) => `user:${index}`);

@@ -6,8 +6,8 @@ import {
   idempotencyKeyProblem,
   parseIdempotencyRecord,
   type IdempotencyRecord,
-} from '../../../src/core/idempotency-record.js';
-import { keyProblem } from '../../../src/core/limits.js';
+} from '../../../src/core/idempotency/idempotency-record.js';
+import { keyProblem } from '../../../src/core/limits/key-value-limits.js';
 import { CLIENT } from './operations.js';
 
 const claim: IdempotencyRecord = {

@@ -6,7 +6,7 @@ import {
   MerkleComparison,
   type MerkleComparisonOptions,
 } from '../../../src/core/repair/merkle-comparison.js';
-import { sharedBy } from '../../../src/core/ring.js';
+import { sharedBy } from '../../../src/core/placement/ring.js';
 import { arcOf } from '../arcs.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
 import { leafAt, leafHashOf } from '../../../src/core/repair/merkle-tree.js';

@@ -2,7 +2,7 @@ import test from 'ava';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
-import { Ring, sharedBy } from '../../../src/core/ring.js';
+import { Ring, sharedBy } from '../../../src/core/placement/ring.js';
 import { MerkleTree } from '../../../src/core/repair/merkle-tree.js';
 import { crowdedBallot } from '../arbitraries.js';
 import { arcOf } from '../arcs.js';

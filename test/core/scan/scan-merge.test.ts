@@ -4,7 +4,7 @@ import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../../src/
 import { fc } from '../../property-testing.js';
 import { isInRange } from './in-range.js';
 import { majority } from '../../../src/core/level.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { ScanMerge, uncovered } from '../../../src/core/scan/scan-merge.js';
 
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5'];

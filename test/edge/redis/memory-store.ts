@@ -4,7 +4,7 @@ import type { GetResult, MutateResult } from '../../../src/client/results.js';
 import type { KeyListener } from '../../../src/client/watch/key-listener.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { Receipt } from '../../../src/core/receipt.js';
-import { counterError } from '../../../src/core/refusals.js';
+import { counterError } from '../../../src/core/requests/refusals.js';
 import { addTo, incrementProblem, makeIncrement } from '../../../src/core/register/counter.js';
 import type { KeyStore } from '../../../src/edge/redis/store/key-queues.js';
 import type { Clock } from '../../../src/ports/clock.js';

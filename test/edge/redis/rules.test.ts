@@ -1,6 +1,6 @@
 /** Tests Redis key mapping, glob patterns, numbers and reply encoding. */
 import test from 'ava';
-import { keyProblem } from '../../../src/core/limits.js';
+import { keyProblem } from '../../../src/core/limits/key-value-limits.js';
 import { ReplyWriter } from '../../../src/edge/redis/resp/reply-writer.js';
 import { ErrorReply, MapReply, OK, type RespReply } from '../../../src/edge/redis/resp/reply.js';
 import { CommandArgs } from '../../../src/edge/redis/resp/command-args.js';

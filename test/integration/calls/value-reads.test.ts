@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import type { Client } from '../../../src/index.js';
 import { entriesOf, fill, PATIENT, valueOf, type StoredEntry } from '../faults/value-damage.js';
 

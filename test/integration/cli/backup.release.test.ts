@@ -16,7 +16,7 @@ import { writeClusterFile } from '../../../src/adapters/cluster-file/cluster-fil
 import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { USERS_KEY } from '../../../src/core/permissions.js';
+import { USERS_KEY } from '../../../src/core/access/permissions.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
 import { putAll, untilAnswered } from '../calls/client-helpers.js';
 import { until } from '../../until.js';

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
 import { AdminPool } from '../../../src/adapters/grpc/admin/admin-pool.js';
-import { USERS_KEY } from '../../../src/core/permissions.js';
+import { USERS_KEY } from '../../../src/core/access/permissions.js';
 import { connect } from '../../../src/index.js';
 import { until } from '../../until.js';
 import { connectToNode, untilAnswered } from '../calls/client-helpers.js';

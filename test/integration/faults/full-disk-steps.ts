@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
-import { isDiskFullError, isFull } from '../../../src/core/disk-space.js';
+import { isDiskFullError, isFull } from '../../../src/core/storage/disk-space.js';
 import type { NodeReadiness } from '../../../src/edge/status/readiness.js';
 import type { Client } from '../../../src/index.js';
 import { until } from '../../until.js';

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { type ChaosCluster } from '../../../chaos/index.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import type { Client, FulcrumError, Policy } from '../../../src/index.js';
 import { refusal, connectToNode, untilAnswered, untilMissing } from '../calls/client-helpers.js';
 import { sharedChaosCluster } from '../shared-cluster.js';

@@ -1,7 +1,7 @@
 /** Tests the saved key filter and record summary with a real replica on a simulated disk. */
 import test from 'ava';
 import { emptyRecord } from '../../../src/core/register/register.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { checkpointFrom, checkpointEntry } from '../../../src/node/log/checkpoints.js';
 import { ballotAt, promiseOnly, recordOf, tombstone } from '../../conformance/records.js';
 import { keysOf, Machine, nothing } from './machine.js';

@@ -3,7 +3,7 @@ import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { MerkleIndex } from '../../../src/node/repair/merkle-index.js';
 import { Replica } from '../../../src/node/replica/replica.js';
 import type { CoordinatorContext } from '../../../src/node/requests/coordinator-context.js';

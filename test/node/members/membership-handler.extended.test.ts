@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import { TRANSFER_BUSY_CALLS_PER_SECOND, SLOW_START_MS } from '../../../src/core/defaults.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { MembershipHandler } from '../../../src/node/members/membership-handler.js';
 import { TestCluster } from '../test-cluster.js';
 import { Timeline } from '../timeline.js';

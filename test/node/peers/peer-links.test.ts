@@ -5,7 +5,7 @@ import type { PeerMessage } from '../../../src/core/register/peer-message.js';
 import { PeerWalPositions } from '../../../src/node/peers/peer-wal-positions.js';
 import { PeerLinks } from '../../../src/node/peers/peer-links.js';
 import type { PeerService } from '../../../src/node/peers/peer-service.js';
-import { requestFromReplica } from '../../../src/node/repair/peer-request.js';
+import { requestFromReplica } from '../../../src/node/requests/peer-request.js';
 import type { Epochs } from '../../../src/ports/peers.js';
 import { addressesOf } from '../test-cluster.js';
 import { FakeNetwork, type FakeTransport } from '../fake-network.js';

@@ -4,7 +4,7 @@ import { LARGE_VALUE_BYTES } from '../../../src/core/defaults.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import type { PeerReply } from '../../../src/core/register/peer-message.js';
 import { ReceiptShapes } from '../../../src/core/receipt.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import { State } from '../../../src/core/register/state.js';
 import { ReplyBatcher } from '../../../src/node/peers/reply-batcher.js';
 import type { ReplyFrame } from '../../../src/ports/peers.js';

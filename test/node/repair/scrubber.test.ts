@@ -1,7 +1,7 @@
 /** The scrub's schedule, on virtual time and with a fake store. */
 import test from 'ava';
 import { SCRUB_PERIOD_MS } from '../../../src/core/defaults.js';
-import { RESERVED_PREFIX } from '../../../src/core/idempotency-record.js';
+import { RESERVED_PREFIX } from '../../../src/core/idempotency/idempotency-record.js';
 import type { ScrubStep } from '../../../src/core/live/damage-stats.js';
 import { headerOf } from '../../../src/core/register/damaged-record.js';
 import { Scrubber } from '../../../src/node/repair/scrubber.js';

@@ -1,7 +1,7 @@
 /** Tests the pages that a node coordinates, on virtual time. */
 import test from 'ava';
 import { LISTED_BYTES_MAX, PAGE_BYTES_MAX } from '../../../src/core/defaults.js';
-import type { PageReply, ScanRequest } from '../../../src/core/request.js';
+import type { PageReply, ScanRequest } from '../../../src/core/requests/request.js';
 import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { RangeMessage } from '../../../src/core/scan/range-rows.js';
 import { isAccept, type Sent } from '../fake-network.js';

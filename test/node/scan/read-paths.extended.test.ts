@@ -4,7 +4,7 @@
  * path omitted without a tombstone.
  */
 import test from 'ava';
-import type { ScanRequest, ValueReply } from '../../../src/core/request.js';
+import type { ScanRequest, ValueReply } from '../../../src/core/requests/request.js';
 import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import { ScanMerge } from '../../../src/core/scan/scan-merge.js';
 import { Prng } from '../../sim/plan/prng.js';

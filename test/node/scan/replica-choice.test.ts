@@ -1,6 +1,6 @@
 import test from 'ava';
 import { requiredReplicas } from '../../../src/core/level.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { ReplicaChooser } from '../../../src/node/scan/replica-choice.js';
 import { fc } from '../../property-testing.js';
 

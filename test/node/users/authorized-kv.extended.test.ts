@@ -1,9 +1,9 @@
 import test from 'ava';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { decodeClientFrame, encodeRequests } from '../../../src/adapters/wire/pipe-frames.js';
-import { may, type Grants } from '../../../src/core/permissions.js';
+import { may, type Grants } from '../../../src/core/access/permissions.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
 import { requestBatches } from '../../adapters/wire/arbitrary-frames.js';
 import { FakeKv } from '../../adapters/transport-harness.js';

@@ -1,10 +1,10 @@
 import test from 'ava';
-import type { Grants } from '../../../src/core/permissions.js';
+import type { Grants } from '../../../src/core/access/permissions.js';
 import { isAddition, makeIncrement } from '../../../src/core/register/counter.js';
 import { KEEP_EXPIRY, LOOK_UP, makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import { TRANSACTION_ACTIONS, transactionOf } from '../../../src/core/register/transaction.js';
 import { versionOf } from '../../../src/core/register/version.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
 import { FakeKv, get } from '../../adapters/transport-harness.js';
 import { RECEIPT } from '../../core/receipts.js';

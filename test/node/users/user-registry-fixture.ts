@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { INITIAL_USER_SNAPSHOT, formatUserSnapshot, type User } from '../../../src/core/permissions.js';
+import { INITIAL_USER_SNAPSHOT, formatUserSnapshot, type User } from '../../../src/core/access/permissions.js';
 import { UserRegistry, type UserRegistryDeps } from '../../../src/node/users/user-registry.js';
 import { FakeKv, FakeLog } from '../../adapters/transport-harness.js';
 import { FakeClock } from '../../client/fake-clock.js';

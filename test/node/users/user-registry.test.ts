@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { ErrorDetails } from '../../../src/core/errors.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import type { UserChange } from '../../../src/ports/access.js';
 import type { Kv } from '../../../src/ports/kv.js';
 import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { checkLinearizability } from '../../../chaos/checkers/linearizability.js';
 import { pairOperations } from '../../../chaos/checkers/operation.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
-import type { Request } from '../../../src/core/request.js';
+import type { Request } from '../../../src/core/requests/request.js';
 import { deleteOperation, putOperation, text } from '../../core/register/operations.js';
 import { TestCluster } from '../../node/test-cluster.js';
 import { Prng } from '../plan/prng.js';

@@ -12,7 +12,7 @@ import type { WindowEntry } from '../../../src/core/register/op-window.js';
 import type { OwnerWriteMessage } from '../../../src/core/register/owner-path.js';
 import type { AcceptMessage } from '../../../src/core/register/peer-message.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import type { State } from '../../../src/core/register/state.js';
 import { formatVersion, versionOf, type Version } from '../../../src/core/register/version.js';
 import type { Durable } from '../cluster/durable.js';

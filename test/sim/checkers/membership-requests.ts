@@ -1,7 +1,7 @@
 /** Checks that the final membership reflects the add and remove requests that the cluster accepted. */
 import type { Layout } from '../../../src/core/members/rebalance-plan.js';
 import { Violation } from './violation.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 
 interface MembershipRequest {
   readonly isMember: boolean;

@@ -2,7 +2,7 @@
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { PolicyState } from '../../../src/core/policy.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import type { Heartbeat, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 
 /** A node's ballot floor (the ballot that any new record must exceed) before and after a disk write. */

@@ -2,7 +2,7 @@
  * Checks each reply's receipt (its claimed consistency and number of copies) against what the disks hold at that time.
  */
 import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import { formatVersion, type Version } from '../../../src/core/register/version.js';
 import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';
 import type { MetadataEntry } from '../../../src/ports/store.js';

@@ -1,6 +1,6 @@
 /** Records client requests and replies as a history for the checkers. */
 import type { HistoryEvent } from '../../../chaos/history.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import { formatVersion, NO_VERSION, type Version } from '../../../src/core/register/version.js';
 import type { Scheduler } from '../cluster/scheduler.js';
 

@@ -1,10 +1,10 @@
 /** Checks the record summary that a node recovers at startup against one rebuilt from its durable records. */
 import { isDeepStrictEqual } from 'node:util';
-import { isReserved } from '../../../src/core/idempotency-record.js';
+import { isReserved } from '../../../src/core/idempotency/idempotency-record.js';
 import { isAhead } from '../../../src/core/register/replica-catch-up.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
 import { SummaryCodec } from '../../../src/core/repair/record-summary.js';
-import { keeps, type Ring } from '../../../src/core/ring.js';
+import { keeps, type Ring } from '../../../src/core/placement/ring.js';
 import type { Store } from '../../../src/ports/store.js';
 import type { SimDisk } from '../cluster/sim-disk.js';
 import { Violation } from './violation.js';

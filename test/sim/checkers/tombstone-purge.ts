@@ -1,7 +1,7 @@
 /**
  * End-of-run check: all replicas purge a deleted key's tombstone, and resending old writes does not resurrect the key.
  */
-import type { MutateRequest, Reply, Request } from '../../../src/core/request.js';
+import type { MutateRequest, Reply, Request } from '../../../src/core/requests/request.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { describeReply } from './transcript.js';

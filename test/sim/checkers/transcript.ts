@@ -1,6 +1,6 @@
 /** Formats the events of a run as a readable transcript. */
 import type { PeerReply } from '../../../src/core/register/peer-message.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import type { State } from '../../../src/core/register/state.js';
 import { formatVersion } from '../../../src/core/register/version.js';
 import type { Heartbeat, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';

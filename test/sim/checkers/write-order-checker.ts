@@ -3,7 +3,7 @@
  * (docs/protocol.md invariant 13). The ballot of such a write is its timestamp, so a run need not contain one.
  */
 import type { PolicyState } from '../../../src/core/policy.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { formatBallot } from './transcript.js';
 import { Violation } from './violation.js';
 

@@ -5,7 +5,7 @@ import { type Ballot } from '../../../src/core/register/ballot.js';
 import type { Level } from '../../../src/core/level.js';
 import { makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
 import { formOf, type Policy } from '../../../src/core/policy.js';
-import type { MutateRequest, Request } from '../../../src/core/request.js';
+import type { MutateRequest, Request } from '../../../src/core/requests/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
 import { Attempts, type AttemptsOptions, type End } from '../plan/attempts.js';
 import type { ClientKind, Plan } from '../plan/plan.js';

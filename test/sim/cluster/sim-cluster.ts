@@ -1,6 +1,6 @@
 /** A single-threaded simulation of a cluster: machines, disks, clocks and the network. */
 import type { Layout } from '../../../src/core/members/rebalance-plan.js';
-import type { Membership } from '../../../src/core/ring.js';
+import type { Membership } from '../../../src/core/placement/ring.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import type { Observer } from '../checkers/observer.js';
 import type { Plan } from '../plan/plan.js';

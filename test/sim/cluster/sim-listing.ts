@@ -3,9 +3,9 @@
  * that cannot coordinate a scan. Each key that the merge skips enters the history as a read that found no value.
  */
 import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { ScanMerge, uncovered } from '../../../src/core/scan/scan-merge.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import type { Prng } from '../plan/prng.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { SimNode } from './sim-node.js';

@@ -3,7 +3,7 @@
  * one read per key, so that the checkers judge it like a get.
  */
 import type { Level } from '../../../src/core/level.js';
-import type { PageReply, Reply, ScanRequest } from '../../../src/core/request.js';
+import type { PageReply, Reply, ScanRequest } from '../../../src/core/requests/request.js';
 import { compareIn, isInRange, restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Moment, Recorder } from '../checkers/recorder.js';
 import { checkScan, omitsLinearizably } from '../checkers/scan-checker.js';

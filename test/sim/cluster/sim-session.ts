@@ -1,7 +1,7 @@
 /** A model of an SDK session: tracks the versions that a client has seen and checks replies against them. */
 import { isAtLeastAsNew, SeenVersions } from '../../../src/client/session/seen-versions.js';
 import { supersededReceipt } from '../../../src/core/receipt.js';
-import type { Reply, Request, ValueReply } from '../../../src/core/request.js';
+import type { Reply, Request, ValueReply } from '../../../src/core/requests/request.js';
 
 export class SimSession {
   readonly #seenStates = new SeenVersions(new Map());

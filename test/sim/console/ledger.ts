@@ -5,7 +5,7 @@ import type { TransactionCall } from '../../../src/core/live/live-sample.js';
 import type { ReceiptShape } from '../../../src/core/receipt.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { Version } from '../../../src/core/register/version.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { snapshotIn } from '../../../src/core/transaction/transaction-replies.js';
 import { NULL_OBSERVER, type Observer } from '../checkers/observer.js';
 

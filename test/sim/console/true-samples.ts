@@ -1,6 +1,6 @@
 /** Derives from the ledger what sampling must find, by the definitions in docs/monitoring.md. */
 import { perLevel, type Level } from '../../../src/core/level.js';
-import type { Ring } from '../../../src/core/ring.js';
+import type { Ring } from '../../../src/core/placement/ring.js';
 import { versionName, type Attempt, type Ledger } from './ledger.js';
 
 /** A node samples every read if it coordinates at most this many a second. */

@@ -35,7 +35,7 @@ export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: str
   {
     name: 'a plain write that queues behind waiting locks',
     scenario: 'plain write before a waiting lock',
-    file: 'node/requests/waiting-write',
+    file: 'node/writes/waiting-write',
     find: 'startedMs: -Infinity',
     by: 'startedMs',
   },

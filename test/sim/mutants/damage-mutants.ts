@@ -18,7 +18,7 @@ export const DAMAGE_MUTANTS: readonly (Mutant & { readonly caughtBy: string })[]
   },
   {
     name: 'a damaged record read as absent at ONE',
-    file: 'node/requests/local-read',
+    file: 'node/reads/local-read',
     find: 'return pending.answer(damagedKey());',
     by: 'state = null;',
     caughtBy: 'D33',

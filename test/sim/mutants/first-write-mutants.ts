@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.js';
 export const FIRST_WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a first write accepted locally before any peer',
-    file: 'node/requests/first-write-batch',
+    file: 'node/writes/first-write-batch',
     find: 'row.holding !== 0 && !row.isPrepared',
     by: '!row.isPrepared',
   },
@@ -16,19 +16,19 @@ export const FIRST_WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a first write sent before its promise is durable',
-    file: 'node/requests/first-write-batch',
+    file: 'node/writes/first-write-batch',
     find: 'this.context.replica.whenWritten(() => this.#askPeers())',
     by: 'this.#askPeers()',
   },
   {
     name: 'a first write under an old ballot',
-    file: 'node/requests/first-write-batch',
+    file: 'node/writes/first-write-batch',
     find: 'mint.mint(key, clock.physicalMicros(), operation.id.time)',
     by: 'mint.backdated(operation.id.time - 900000)',
   },
   {
     name: 'a first write that ignores the floor',
-    file: 'node/requests/first-write-batch',
+    file: 'node/writes/first-write-batch',
     find: 'Math.max(replica.floor.time, firstWrites.peerFloor)',
     by: '0',
     and: [
@@ -47,7 +47,7 @@ export const FIRST_WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an operation id replaced although another attempt is listed',
-    file: 'node/requests/idempotent-write',
+    file: 'node/idempotency/idempotent-write',
     find: '!claim.shared && others.length === 0',
     by: '!claim.shared',
   },

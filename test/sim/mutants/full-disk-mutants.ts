@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.js';
 export const FULL_DISK_MUTANTS: readonly (Mutant & { readonly caughtBy: string })[] = [
   {
     name: 'a new value admitted although every disk is full',
-    file: 'node/requests/space-gate',
+    file: 'node/admission/space-gate',
     find: 'usable.length >= required ?',
     by: 'true ?',
     caughtBy: 'all disks full',

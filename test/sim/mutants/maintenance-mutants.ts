@@ -46,7 +46,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'policy strengthened without a barrier',
-    file: 'node/repair/policy-manager',
+    file: 'node/policy/policy-manager',
     find: 'settled: !hasBarrier',
     by: 'settled: true',
   },
@@ -58,7 +58,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an epoch announced before it is durable',
-    file: 'node/repair/policy-manager',
+    file: 'node/policy/policy-manager',
     find: 'this.#deps.context.replica.whenWritten(() => { answer(held); });',
     by: 'answer(held);',
   },

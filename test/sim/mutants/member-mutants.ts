@@ -2,7 +2,7 @@
 import type { Mutant, Patch } from './mutant.js';
 
 const LEAVES_WITH_ALL: Patch = {
-  file: 'core/ring',
+  file: 'core/placement/ring',
   find: 'return replicas.includes(leaving(node));',
   by: 'return false;',
 };
@@ -53,7 +53,7 @@ const START_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a policy written before the startup WAL check',
-    file: 'node/repair/policy-manager',
+    file: 'node/policy/policy-manager',
     find: 'if (this.#isStarted) this.#write();',
     by: 'this.#write();',
   },

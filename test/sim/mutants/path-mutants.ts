@@ -62,7 +62,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a failed takeover reported as definite',
-    file: 'node/requests/forwarded-write',
+    file: 'node/writes/forwarded-write',
     find: '|| !remote.error.definite',
     by: '',
   },
@@ -80,7 +80,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a batch of quorum reads served by one replica',
-    file: 'node/requests/read-batch',
+    file: 'node/reads/read-batch',
     find: 'const { required } = this.plan;',
     by: 'const required = 1;',
   },
@@ -170,7 +170,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'LWW write retried with a new ballot',
-    file: 'node/requests/lww-call',
+    file: 'node/writes/lww-call',
     find: 'const { operation } = request;',
     by: 'const { mint, clock } = this.#context; const operation = { ...request.operation, id: mint.mint(key, clock.physicalMicros()) };',
   },
@@ -188,7 +188,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'expiry by local clock',
-    file: 'node/requests/read-call',
+    file: 'node/reads/read-call',
     find: 'if (this.#plan.consistent && this.#isExpired(result.state)) this.#settle();',
     by: 'if (this.#plan.consistent && this.#isExpired(result.state)) this.#answer({ ...result, state: result.state.with({ value: null, expiresAt: 0 }) }, this.#read.rounds);',
   },
@@ -200,13 +200,13 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'weak state labelled linearizable',
-    file: 'node/requests/read-receipt',
+    file: 'node/reads/read-receipt',
     find: 'state?.weak === true ||',
     by: '',
   },
   {
     name: 'a stale reply to a session not flagged',
-    file: 'core/value-reply',
+    file: 'core/requests/value-reply',
     find: 'behind: after !== undefined && !satisfiesSession({ accepted, state }, after) ? true : undefined,',
     by: 'behind: undefined,',
   },

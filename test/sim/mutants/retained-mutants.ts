@@ -26,7 +26,7 @@ export const RETAINED_MUTANTS: readonly (Mutant & { readonly scenario: string })
   {
     name: 'an abandoned outcome dropped without being recorded',
     scenario: 'outcomes whose callers stay away move to their records',
-    file: 'node/requests/outcome-recovery',
+    file: 'node/idempotency/outcome-recovery',
     find: 'record?.outcome !== null ||',
     by: 'true ||',
   },
@@ -40,7 +40,7 @@ export const RETAINED_MUTANTS: readonly (Mutant & { readonly scenario: string })
   {
     name: 'outcomes retained without a floor',
     scenario: 'an outcome that an LWW write erased stays unknown',
-    file: 'node/requests/outcome-retention',
+    file: 'node/idempotency/outcome-retention',
     find: 'base.opTimeMax',
     by: '0',
   },
@@ -61,21 +61,21 @@ export const RETAINED_MUTANTS: readonly (Mutant & { readonly scenario: string })
   {
     name: 'an early reply under a policy with LWW writes',
     scenario: 'a reply waits for the record under a policy with LWW writes',
-    file: 'node/requests/deferred-outcomes',
+    file: 'node/idempotency/deferred-outcomes',
     find: 'shapes.ordersByTime ||',
     by: '',
   },
   {
     name: 'an early reply while a member is older',
     scenario: 'a reply waits for the record while a member is older',
-    file: 'node/requests/deferred-outcomes',
+    file: 'node/idempotency/deferred-outcomes',
     find: "links.supports(id, 'retainedOutcomes')",
     by: 'true',
   },
   {
     name: 'an early reply to a look-up',
     scenario: 'a look-up that prevents a write waits for the record',
-    file: 'node/requests/deferred-outcomes',
+    file: 'node/idempotency/deferred-outcomes',
     find: 'isLookUp(request.operation.mutation)',
     by: 'false',
   },

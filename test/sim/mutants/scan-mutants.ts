@@ -58,7 +58,7 @@ export const SCAN_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a value that expires during a round reported absent without a tombstone',
-    file: 'node/requests/read-call',
+    file: 'node/reads/read-call',
     find: 'this.#chosenExpired = state;',
     by: 'this.#chosenExpired = state; return this.#answer({ accepted, state, holding, answered }, 1);',
   },

@@ -79,14 +79,14 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: 'a read that ignores the intent',
     scenario: 'S4',
-    file: 'node/requests/read-call',
+    file: 'node/reads/read-call',
     find: 'this.#mustWait(result.state)',
     by: 'false',
   },
   {
     name: 'a batched read that ignores the intent',
     scenario: 'S4',
-    file: 'node/requests/read-batch',
+    file: 'node/reads/read-batch',
     find: 'state.hasPendingWrite',
     by: 'false',
   },
@@ -107,7 +107,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: 'a read that ignores the intent after an identity round',
     scenario: 'S4 identity round',
-    file: 'node/requests/read-call',
+    file: 'node/reads/read-call',
     find: 'this.#mustWait(state)',
     by: 'false',
   },
@@ -149,21 +149,21 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: 'a lock answered by rule 6f',
     scenario: 'S6',
-    file: 'node/requests/mutation-call',
+    file: 'node/writes/mutation-call',
     find: '|| isStep(pending.request.operation.mutation)',
     by: '',
   },
   {
     name: "a lock answered by the owner's record",
     scenario: 'S6',
-    file: 'node/requests/owner-write-batch',
+    file: 'node/writes/owner-write-batch',
     find: 'majority(replicas.length)',
     by: "operation.mutation.kind === 'lock' ? 0 : majority(replicas.length)",
   },
   {
     name: "a release answered by the owner's record",
     scenario: 'S6 release',
-    file: 'node/requests/owner-write-batch',
+    file: 'node/writes/owner-write-batch',
     find: 'majority(replicas.length)',
     by: "operation.mutation.kind === 'release' ? 1 : majority(replicas.length)",
   },
@@ -219,7 +219,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: 'a key list that ignores the intent',
     scenario: 'S8',
-    file: 'node/requests/local-listing',
+    file: 'node/reads/local-listing',
     find: '{ accepted, state } = header',
     by: '{ accepted } = header, state = header.state && { hasValue: header.state.hasValue, isExpired: (now) => header.state.isExpired(now) }',
   },
@@ -233,7 +233,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: 'an expiry that ignores the intent',
     scenario: 'S9',
-    file: 'node/requests/read-call',
+    file: 'node/reads/read-call',
     find: '(consistent && this.#isExpired(state))',
     by: '(false)',
   },
@@ -282,7 +282,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: "a write replayed from another user's record",
     scenario: 'write of another user',
-    file: 'node/requests/idempotent-write',
+    file: 'node/idempotency/idempotent-write',
     find: 'areOfDifferentUsers(claim.operation, request.operation.id)',
     by: 'false',
   },

@@ -2,7 +2,7 @@
  * Runs one operation as the SDK does: sends hedged requests and retries to several nodes, and combines their replies
  * into one outcome (docs/protocol.md rule 21).
  */
-import type { Reply, Request, ValueReply } from '../../../src/core/request.js';
+import type { Reply, Request, ValueReply } from '../../../src/core/requests/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
 import type { ClusterClock } from '../../../src/client/cluster-clock.js';
 import type { Workload } from './plan.js';

@@ -1,8 +1,8 @@
 /** Writes the keys that every scan must return and the tombstones between them, then starts the scanning clients. */
 import { formOf } from '../../../src/core/policy.js';
 import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
-import type { MutateRequest, Reply, Request } from '../../../src/core/request.js';
-import type { Ring } from '../../../src/core/ring.js';
+import type { MutateRequest, Reply, Request } from '../../../src/core/requests/request.js';
+import type { Ring } from '../../../src/core/placement/ring.js';
 import type { Plan } from './plan.js';
 import { Prng } from './prng.js';
 import type { Recorder } from '../checkers/recorder.js';

@@ -1,5 +1,5 @@
 /** Seeded randomness: sfc32 (Doty-Humphrey, PractRand; public domain), one independent stream for each purpose. */
-import { hashText } from '../../../src/core/hash.js';
+import { hashText } from '../../../src/core/util/hash.js';
 import type { Random } from '../../../src/ports/random.js';
 
 export class Prng implements Random {

@@ -1,11 +1,11 @@
 /** Directed checks of replies that precede the stored outcome (docs/protocol.md rule 20j). Each throws if it fails. */
 import assert from 'node:assert/strict';
-import { decodeIdempotencyRecord, idempotencyRecordKey } from '../../../src/core/idempotency-record.js';
-import { outcomeToRecord } from '../../../src/core/idempotency-outcome.js';
+import { decodeIdempotencyRecord, idempotencyRecordKey } from '../../../src/core/idempotency/idempotency-record.js';
+import { outcomeToRecord } from '../../../src/core/requests/idempotency-outcome.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { LOOK_UP, type Mutation } from '../../../src/core/register/operation.js';
-import type { Reply } from '../../../src/core/request.js';
-import { DEFERRED_OUTCOMES_MAX } from '../../../src/node/requests/deferred-outcomes.js';
+import type { Reply } from '../../../src/core/requests/request.js';
+import { DEFERRED_OUTCOMES_MAX } from '../../../src/node/idempotency/deferred-outcomes.js';
 import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
 
 const DELETE: Mutation = { kind: 'delete', expect: null };

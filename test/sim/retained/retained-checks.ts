@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { fingerprintOf, LOOK_UP, type Mutation } from '../../../src/core/register/operation.js';
 import type { Version } from '../../../src/core/register/version.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import { EARLY_REPLY_CHECKS } from './early-reply-checks.js';
 import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
-import { idempotencyRecordKey, idempotencyRecordPut } from '../../../src/core/idempotency-record.js';
+import { idempotencyRecordKey, idempotencyRecordPut } from '../../../src/core/idempotency/idempotency-record.js';
 
 const addTwo = (): Mutation => makeIncrement(2);
 const codeOf = (reply: Reply): string => (reply.kind === 'error' ? reply.error.code : reply.kind);

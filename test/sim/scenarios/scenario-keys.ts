@@ -1,9 +1,9 @@
 /** The keys that scenarios write: `x`, `y`, and the surrounding keys of scans. */
 import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
-import type { ScanRequest } from '../../../src/core/request.js';
+import type { ScanRequest } from '../../../src/core/requests/request.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { neighboursOf } from '../plan/draw-scans.js';
-import type { Ring } from '../../../src/core/ring.js';
+import type { Ring } from '../../../src/core/placement/ring.js';
 
 /** The prefix of the keys that a scenario's scans do not cover. */
 const OTHER = 'other';

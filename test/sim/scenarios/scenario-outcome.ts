@@ -1,6 +1,6 @@
 /** Formats replies and records as they appear after `=>` in a scenario. */
 import { sameBallot } from '../../../src/core/register/ballot.js';
-import type { ListReply, PageReply, Reply, Request } from '../../../src/core/request.js';
+import type { ListReply, PageReply, Reply, Request } from '../../../src/core/requests/request.js';
 import type { State } from '../../../src/core/register/state.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';

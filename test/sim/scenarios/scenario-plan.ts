@@ -1,6 +1,6 @@
 /** The cluster settings for scenarios: fast disks, a reliable network and a short tombstone grace period. */
 import type { Policy } from '../../../src/core/policy.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import type { Plan } from '../plan/plan.js';
 
 const GRACE_MS = 100;

@@ -19,7 +19,7 @@
  */
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import type { Expectation, Mutation } from '../../../src/core/register/operation.js';
-import type { Ring } from '../../../src/core/ring.js';
+import type { Ring } from '../../../src/core/placement/ring.js';
 import type { Intent } from '../../../src/core/register/intent.js';
 import { decodeSlot, encodeSlot } from '../../../src/core/transaction/slot-codec.js';
 import { EMPTY_SLOT, SLOT_COUNT, slotKey, type Slot } from '../../../src/core/transaction/slot.js';

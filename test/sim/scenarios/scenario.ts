@@ -47,10 +47,10 @@
  * After a request, the cluster runs until the reply arrives or `MOMENT_MS` passes, and then for another 10 ms.
  */
 import { makeOperation, readsState, type Expectation } from '../../../src/core/register/operation.js';
-import type { DiskLevel } from '../../../src/core/disk-space.js';
-import { ALL_RIGHTS } from '../../../src/core/permissions.js';
+import type { DiskLevel } from '../../../src/core/storage/disk-space.js';
+import { ALL_RIGHTS } from '../../../src/core/access/permissions.js';
 import { isPolicy, formOf, type Policy } from '../../../src/core/policy.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
 import { SCENARIO_SCAN, ScenarioKeys, writeOtherKeys, writeTombstones } from './scenario-keys.js';
 import { keyOfScenario, planOfScenario } from './scenario-plan.js';
@@ -76,7 +76,7 @@ import {
 } from './scenario-parser.js';
 import { Violation } from '../checkers/violation.js';
 import { InvariantChecker } from '../checkers/invariant-checker.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { INTERNAL_VERBS, ScenarioTransactions } from './scenario-transactions.js';
 
 const MOMENT_MS = 60;

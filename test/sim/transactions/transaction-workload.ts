@@ -3,7 +3,7 @@ import type { Ballot } from '../../../src/core/register/ballot.js';
 import { isAddition } from '../../../src/core/register/counter.js';
 import { decodeInteger } from '../../../src/core/register/stored-integer.js';
 import { LOOK_UP, makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
-import type { MutateRequest, Reply, Request, ValueReply } from '../../../src/core/request.js';
+import type { MutateRequest, Reply, Request, ValueReply } from '../../../src/core/requests/request.js';
 import { slotKey } from '../../../src/core/transaction/slot.js';
 import { failedKeyOf, isMismatch, snapshotIn, sumsByKey } from '../../../src/core/transaction/transaction-replies.js';
 import { transactionOf, type TransactionItem } from '../../../src/core/register/transaction.js';

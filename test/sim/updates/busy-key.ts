@@ -1,7 +1,7 @@
 /** Sends one idempotency key to several simulated nodes at once, while other clients keep the key busy. */
 import { LOOK_UP, makeOperation, type Operation } from '../../../src/core/register/operation.js';
-import type { Reply } from '../../../src/core/request.js';
-import { Ring } from '../../../src/core/ring.js';
+import type { Reply } from '../../../src/core/requests/request.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { putOperation } from '../../core/register/operations.js';
 import { SdkSimulation } from './sdk-simulation.js';
 

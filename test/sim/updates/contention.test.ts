@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from 'ava';
 import type { Client } from '../../../src/client/client.js';
-import type { Request } from '../../../src/core/request.js';
-import { RESERVATION_MS } from '../../../src/core/reservation.js';
-import { Ring } from '../../../src/core/ring.js';
+import type { Request } from '../../../src/core/requests/request.js';
+import { RESERVATION_MS } from '../../../src/core/requests/reservation.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { append, increment, SdkSimulation } from './sdk-simulation.js';
 import { acrossZones, NODES, scenario, upTo } from './contention-setup.js';
 

@@ -3,7 +3,7 @@ import { setImmediate as flushPromises } from 'node:timers/promises';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Client } from '../../../src/client/client.js';
 import type { Policy } from '../../../src/core/policy.js';
-import type { Request } from '../../../src/core/request.js';
+import type { Request } from '../../../src/core/requests/request.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { Clock, Timer } from '../../../src/ports/clock.js';
 import { opening } from '../../client/client-fixture.js';

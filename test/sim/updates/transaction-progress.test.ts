@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
-import { Ring } from '../../../src/core/ring.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import { add, valuesOf } from '../../integration/calls/transaction-cases.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
 import { acrossZones, NODES, scenario, upTo } from './contention-setup.js';

@@ -28,7 +28,7 @@ import { ADMIN_SERVICE } from '../grpc-services.js';
 import { createDialer } from '../tls.js';
 import { AdminConnection } from './admin-connection.js';
 import { afterLookup } from './channel-target.js';
-import type { Membership } from '../../../core/ring.js';
+import type { Membership } from '../../../core/placement/ring.js';
 import type { MarkReport, MarkRequest } from '../../../core/transaction/mark-change.js';
 
 /** Admin methods that may change state, so a lost response leaves their outcome unknown. */

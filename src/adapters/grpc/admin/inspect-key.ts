@@ -1,6 +1,6 @@
 /** Asks each replica of a key for its own copy. The nodes do not contact each other, so nothing is repaired. */
 import { FulcrumError, invalidArgument } from '../../../core/errors.js';
-import { keyProblem } from '../../../core/limits.js';
+import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import { compareReplicas, type ReplicaAnswer, type ReplicaComparison } from '../../../core/live/replica-comparison.js';
 import type { InspectReport } from '../../../ports/inspect.js';
 import { firstReply, type AdminPool } from './admin-pool.js';

@@ -1,6 +1,6 @@
 /** Implements user management in the Admin service (proto/admin.proto). */
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
-import type { Grants } from '../../../core/permissions.js';
+import type { Grants } from '../../../core/access/permissions.js';
 import type { UserChange, UserService } from '../../../ports/access.js';
 import { failure, refusal } from '../grpc-errors.js';
 

@@ -3,9 +3,9 @@
  * with several values passes one budget for all of them.
  */
 import { isUtf8 } from 'node:buffer';
-import { DecodeBudget } from '../../../core/decode-budget.js';
+import { DecodeBudget } from '../../../core/values/decode-budget.js';
 import { invalidArgument, messageOf, withoutFinalPeriod } from '../../../core/errors.js';
-import { JsonSizeBudget, toJson, valueFromJsonText } from '../../../core/json-value.js';
+import { JsonSizeBudget, toJson, valueFromJsonText } from '../../../core/values/json-value.js';
 import type { EncodedValue } from '../../../ports/value-codec.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { ServerValueCodec } from '../../wire/server-value-codec.js';

@@ -1,6 +1,6 @@
 /** Removes lock queues from the replies of the unary Scan and List calls. */
-import { isLockQueue, lockQueuesAmong, mayBeLockQueue, type ReadStored } from '../../../core/lock-queue.js';
-import type { Reply, Request } from '../../../core/request.js';
+import { isLockQueue, lockQueuesAmong, mayBeLockQueue, type ReadStored } from '../../../core/requests/lock-queue.js';
+import type { Reply, Request } from '../../../core/requests/request.js';
 import type { Caller, Kv } from '../../../ports/kv.js';
 
 /** Executes any request. If a listing has no values, the keys that could be queues are read with the caller's rights. */

@@ -1,7 +1,7 @@
 /** Validates and converts the messages of proto/kv.proto to internal requests, and replies back to messages. */
 import type { Ballot } from '../../../core/register/ballot.js';
 import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
-import type { DecodeBudget } from '../../../core/decode-budget.js';
+import type { DecodeBudget } from '../../../core/values/decode-budget.js';
 import { FRAME_OPERATIONS_MAX, TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
 import { boundProblem, narrowed, restAfter, type KeyRange } from '../../../core/scan/key-range.js';
 import { isLevel, type Level } from '../../../core/level.js';
@@ -15,7 +15,7 @@ import {
 } from '../../../core/register/operation.js';
 import { formatOperationId, parseOperationId, type OperationIdentity } from '../../../core/register/operation-id.js';
 import { mayDiverge, type Guarantee, type ReceiptShape } from '../../../core/receipt.js';
-import { isFound, type ListReply, type MutateReply, type Request, type ValueReply } from '../../../core/request.js';
+import { isFound, type ListReply, type MutateReply, type Request, type ValueReply } from '../../../core/requests/request.js';
 import { formatVersion, parseVersion, type Version } from '../../../core/register/version.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { jsonFromStored, storedFromJson } from './unary-json.js';

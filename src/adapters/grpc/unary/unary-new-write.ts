@@ -3,7 +3,7 @@ import { WRITE_RESTARTS_MAX } from '../../../core/defaults.js';
 import { attemptsAfter } from '../../../core/register/assigned-id.js';
 import type { Ballot } from '../../../core/register/ballot.js';
 import { formatOperationId } from '../../../core/register/operation-id.js';
-import type { MutateRequest, Reply } from '../../../core/request.js';
+import type { MutateRequest, Reply } from '../../../core/requests/request.js';
 
 export interface NewWriteDeps {
   readonly execute: (request: MutateRequest, done: (reply: Reply) => void) => void;

@@ -1,8 +1,8 @@
 /** The unary Resolve call, which determines a write's outcome with the same lookups as the SDK's `client.resolve`. */
-import { keyProblem } from '../../../core/limits.js';
+import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import type { Ballot } from '../../../core/register/ballot.js';
 import { LOOK_UP, makeOperation } from '../../../core/register/operation.js';
-import type { ErrorReply, MutateRequest, Reply } from '../../../core/request.js';
+import type { ErrorReply, MutateRequest, Reply } from '../../../core/requests/request.js';
 import { NO_VERSION } from '../../../core/register/version.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { knownOperation, receiptMessage, timeoutOf } from './unary-messages.js';

@@ -1,10 +1,10 @@
 /** Converts the messages of the unary Scan call. */
-import { DecodeBudget } from '../../../core/decode-budget.js';
+import { DecodeBudget } from '../../../core/values/decode-budget.js';
 import { PAGE_ITEMS, PAGE_ITEMS_MAX } from '../../../core/defaults.js';
 import { invalidArgument, messageOf, withoutFinalPeriod } from '../../../core/errors.js';
-import { utf8Length } from '../../../core/limits.js';
+import { utf8Length } from '../../../core/limits/key-value-limits.js';
 import { formatVersion } from '../../../core/register/version.js';
-import type { PageReply, ScanRequest, ValueReply } from '../../../core/request.js';
+import type { PageReply, ScanRequest, ValueReply } from '../../../core/requests/request.js';
 import { boundProblem, endOfPrefix, narrowed } from '../../../core/scan/key-range.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { JSON_BYTES_MAX, jsonFromStored } from './unary-json.js';

@@ -4,9 +4,9 @@ import type { Ballot } from '../../../core/register/ballot.js';
 import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { defaultLevel, formOf, type Policy } from '../../../core/policy.js';
-import { requestProblem, type PageReply, type Reply, type Request, type ValueReply } from '../../../core/request.js';
-import { keyProblem } from '../../../core/limits.js';
-import type { KeyUse } from '../../../core/required-rights.js';
+import { requestProblem, type PageReply, type Reply, type Request, type ValueReply } from '../../../core/requests/request.js';
+import { keyProblem } from '../../../core/limits/key-value-limits.js';
+import type { KeyUse } from '../../../core/access/required-rights.js';
 import type { Identity } from '../../../ports/access.js';
 import type { Caller, Kv } from '../../../ports/kv.js';
 import { CLIENT_HEADER, callerOf } from '../client-identity.js';
@@ -38,7 +38,7 @@ import { executeHidingLockQueues } from './unary-lock-queues.js';
 import { executeNewWrite } from './unary-new-write.js';
 import { afterLookup, lookupOf, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
 import { scanReplyMessage, scanRequest, type UnaryScan } from './unary-scan.js';
-import { callerError } from '../../../core/refusals.js';
+import { callerError } from '../../../core/requests/refusals.js';
 import {
   asReadError,
   commitRequest,

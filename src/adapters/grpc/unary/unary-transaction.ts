@@ -1,16 +1,16 @@
 /** Converts the messages of the unary Commit, Snapshot and ResolveTransaction calls. */
-import { DecodeBudget } from '../../../core/decode-budget.js';
+import { DecodeBudget } from '../../../core/values/decode-budget.js';
 import { WRITE_RESTARTS_MAX } from '../../../core/defaults.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
-import { utf8Length } from '../../../core/limits.js';
+import { utf8Length } from '../../../core/limits/key-value-limits.js';
 import { isAddition, makeIncrement } from '../../../core/register/counter.js';
 import { makeOperation } from '../../../core/register/operation.js';
 import { formatVersion, NO_VERSION } from '../../../core/register/version.js';
-import type { ErrorReply, MutateReply, MutateRequest, PageReply, Reply } from '../../../core/request.js';
-import { itemUse, type KeyUse } from '../../../core/required-rights.js';
+import type { ErrorReply, MutateReply, MutateRequest, PageReply, Reply } from '../../../core/requests/request.js';
+import { itemUse, type KeyUse } from '../../../core/access/required-rights.js';
 import { slotKey, slotNumber } from '../../../core/transaction/slot.js';
 import { formatTransactionHandle, parseTransactionHandle } from '../../../core/transaction/transaction-handle.js';
-import { transactionProblem } from '../../../core/transaction-limits.js';
+import { transactionProblem } from '../../../core/requests/transaction-limits.js';
 import { failedKeyOf, snapshotIn } from '../../../core/transaction/transaction-replies.js';
 import {
   TRANSACTION_KEYS_MAX,
@@ -32,7 +32,7 @@ import {
   type UnaryPut,
 } from './unary-messages.js';
 import type { NewWriteDeps } from './unary-new-write.js';
-import { callerError, timeout } from '../../../core/refusals.js';
+import { callerError, timeout } from '../../../core/requests/refusals.js';
 
 interface UnaryItem extends Pick<UnaryPut, 'key' | 'ifAbsent' | 'ifVersion' | 'encoding' | 'ttlMs' | 'keepExpiry'> {
   readonly value?: Uint8Array;

@@ -1,7 +1,7 @@
 /** Serves the Watch call of proto/kv.proto, which streams changes to the keys that the caller may read. */
 import type { ServerWritableStream, UntypedHandleCall } from '@grpc/grpc-js';
 import { KEY_WATCHERS_MAX } from '../../../core/defaults.js';
-import { ALL_RIGHTS, readableParts, type Grants } from '../../../core/permissions.js';
+import { ALL_RIGHTS, readableParts, type Grants } from '../../../core/access/permissions.js';
 import { rangeProblem } from '../../../core/scan/key-range.js';
 import type { ChangedRange, ChangePage, ChangeSource, Following } from '../../../ports/changes.js';
 import { refusal, type CallStatus } from '../grpc-errors.js';

@@ -2,7 +2,7 @@
  * Encodes batches of Paxos prepares and accepts column by column. The columns cover the usual messages; a batch with
  * any other message uses the general encoding in message-codec.ts.
  */
-import { keyProblem } from '../../../core/limits.js';
+import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import { isNone, NO_BALLOT, sameBallot } from '../../../core/register/ballot.js';
 import type { AcceptMessage, PeerReply, PrepareMessage } from '../../../core/register/peer-message.js';
 import { CodecError } from '../codec-error.js';

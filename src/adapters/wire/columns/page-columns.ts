@@ -1,6 +1,6 @@
 /** Encodes a page of a scan. Its items use the same columns as the replies to single reads. */
 import { KEY_BYTES_MAX, PAGE_ITEMS_MAX } from '../../../core/defaults.js';
-import type { PageReply, ValueReply } from '../../../core/request.js';
+import type { PageReply, ValueReply } from '../../../core/requests/request.js';
 import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';
 import { readNodeName } from './ballot-column.js';

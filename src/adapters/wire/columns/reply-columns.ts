@@ -10,7 +10,7 @@ import {
   type PageReply,
   type Reply,
   type ValueReply,
-} from '../../../core/request.js';
+} from '../../../core/requests/request.js';
 import { NO_VERSION, versionOf, type Version } from '../../../core/register/version.js';
 import { readBallots, writeBallots } from './ballot-column.js';
 import { readByteArrays, writeByteArrays } from './variable-length-columns.js';

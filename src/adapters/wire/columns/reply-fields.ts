@@ -1,5 +1,5 @@
 /** Encodes the non-columnar parts of replies: receipts, errors and pages of keys. */
-import { STOPPING } from '../../../core/refusals.js';
+import { STOPPING } from '../../../core/requests/refusals.js';
 import { LEVELS } from '../../../core/level.js';
 import { POLICIES } from '../../../core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../core/receipt.js';
@@ -10,7 +10,7 @@ import { BALLOT_TIME_MAX } from '../../../core/register/ballot.js';
 import { ERROR_CODES, type ErrorDetails } from '../../../core/errors.js';
 import { UINT_MAX } from './number-column.js';
 import { FRAME_OPERATIONS_MAX, KEY_BYTES_MAX } from '../../../core/defaults.js';
-import type { ListReply } from '../../../core/request.js';
+import type { ListReply } from '../../../core/requests/request.js';
 import { readTexts, writeTexts } from './variable-length-columns.js';
 
 const RECEIPT_FIELDS = 16;

@@ -1,5 +1,5 @@
 /** Columnar encoding of client requests, used on SDK streams and for forwarding between nodes. */
-import type { Reservation } from '../../../core/reservation.js';
+import type { Reservation } from '../../../core/requests/reservation.js';
 import type { Ballot, Micros } from '../../../core/register/ballot.js';
 import type { SeenState } from '../../../core/session/seen-state.js';
 import {
@@ -16,7 +16,7 @@ import {
   type GetRequest,
   type MutateRequest,
   type Request,
-} from '../../../core/request.js';
+} from '../../../core/requests/request.js';
 import type { Version } from '../../../core/register/version.js';
 import { readBallots, writeBallots } from './ballot-column.js';
 import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './variable-length-columns.js';

@@ -7,7 +7,7 @@ import { CertificateFolder } from '../../../adapters/cluster-file/certificate-fo
 import { readClusterFile, writeClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
 import { hostOf } from '../../../core/cluster-file/address.js';
 import type { Topology } from '../../../core/cluster-file/topology.js';
-import { ROOT } from '../../../core/permissions.js';
+import { ROOT } from '../../../core/access/permissions.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { addCluster, wholeNumber, type ClusterOptions } from '../../arguments.js';
 import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Grants } from '../../../core/permissions.js';
+import type { Grants } from '../../../core/access/permissions.js';
 import type { Admin } from '../../../index.js';
 import { addNodes, type NodesOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/with-connection.js';

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../../core/errors.js';
-import { valueProblem } from '../../../core/limits.js';
+import { valueProblem } from '../../../core/limits/key-value-limits.js';
 import { addClient, wholeNumber, type ClientFlags } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { openSource, type Source } from '../../importing/formats.js';

@@ -14,7 +14,7 @@ import { invalidArgument } from '../../../core/errors.js';
 import { INITIAL_MEMBERSHIP_CONFIG } from '../../../core/members/membership-config.js';
 import type { Policy } from '../../../core/policy.js';
 import type { Ballot } from '../../../core/register/ballot.js';
-import { Ring } from '../../../core/ring.js';
+import { Ring } from '../../../core/placement/ring.js';
 import {
   floorEntry,
   walIdEntry,

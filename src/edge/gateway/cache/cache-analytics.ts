@@ -3,7 +3,7 @@
  * had changed when revalidated. The last figure helps operators choose `max-age`.
  */
 import { LatencyDigest } from '../../../client/resilience/latency-digest.js';
-import { SlidingWindow } from '../../../core/sliding-window.js';
+import { SlidingWindow } from '../../../core/util/sliding-window.js';
 import { isHit, OUTCOMES, type LookupOutcome } from './cache-lookup.js';
 import { HotKeys, type HotKey } from './hot-keys.js';
 

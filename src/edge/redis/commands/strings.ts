@@ -1,6 +1,6 @@
 /** String commands: GET, SET, their variants, and substring operations. */
 import { isUtf8 } from 'node:buffer';
-import { valueProblem } from '../../../core/limits.js';
+import { valueProblem } from '../../../core/limits/key-value-limits.js';
 import type { GetResult } from '../../../client/results.js';
 import { EXPIRY_UNITS, parseExpiry, type NewExpiry } from '../rules/expiry-rules.js';
 import { parseInteger, parseSafeInteger } from '../rules/numbers.js';

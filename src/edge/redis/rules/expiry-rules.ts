@@ -1,5 +1,5 @@
 /** Parses and evaluates Redis expiry options. Times are in Unix milliseconds. */
-import { TTL_MS_MAX } from '../../../core/limits.js';
+import { TTL_MS_MAX } from '../../../core/limits/key-value-limits.js';
 import { ErrorReply } from '../resp/reply.js';
 import { isInt64, parseInteger } from './numbers.js';
 

@@ -3,7 +3,7 @@
  * start with `$bytes:` are escaped as `$bytes:` followed by one character per byte.
  */
 import { isUtf8 } from 'node:buffer';
-import { isReserved } from '../../../core/idempotency-record.js';
+import { isReserved } from '../../../core/idempotency/idempotency-record.js';
 import type { CommandArgs } from '../resp/command-args.js';
 
 export const BYTES_PREFIX = '$bytes:';

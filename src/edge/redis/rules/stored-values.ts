@@ -2,7 +2,7 @@
  * Converts SDK values to bytes for Redis clients: strings as UTF-8, numbers as decimal text, and other values as the
  * JSON used by the gateway and `fulcrum export`. Redis clients always write bytes.
  */
-import { toJson } from '../../../core/json-value.js';
+import { toJson } from '../../../core/values/json-value.js';
 import { ErrorReply } from '../resp/reply.js';
 
 /** Returns a stored value as Redis clients see it. */

@@ -1,6 +1,6 @@
 /** Retries transient errors on behalf of Redis clients, which do not retry error replies. */
 import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
-import { isDiskFullError } from '../../../core/disk-space.js';
+import { isDiskFullError } from '../../../core/storage/disk-space.js';
 import { FulcrumError, type ErrorCode } from '../../../core/errors.js';
 import type { Clock } from '../../../ports/clock.js';
 

@@ -1,5 +1,5 @@
 /** Determines whether a write with an unknown outcome was applied, so that it can be retried safely. */
-import { exponentialBackoffMs } from '../../../core/backoff.js';
+import { exponentialBackoffMs } from '../../../core/util/backoff.js';
 import type { Client } from '../../../client/client.js';
 import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
 import { FulcrumError } from '../../../core/errors.js';

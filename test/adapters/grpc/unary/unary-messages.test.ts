@@ -6,7 +6,7 @@ import {
   type Minter,
   type UnaryPut,
 } from '../../../../src/adapters/grpc/unary/unary-messages.js';
-import type { MutateRequest } from '../../../../src/core/request.js';
+import type { MutateRequest } from '../../../../src/core/requests/request.js';
 import { formatVersion } from '../../../../src/core/register/version.js';
 
 /** A node whose policy defaults to last-writer-wins writes. */

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { LOOK_UP } from '../../../../src/core/register/operation.js';
 import { formatOperationId } from '../../../../src/core/register/operation-id.js';
-import type { Reply } from '../../../../src/core/request.js';
+import type { Reply } from '../../../../src/core/requests/request.js';
 import { formatVersion, parseVersion } from '../../../../src/core/register/version.js';
 import { RECEIPT } from '../../../core/receipts.js';
 import { RawClient, startWire, type Wire } from '../../transport-harness.js';

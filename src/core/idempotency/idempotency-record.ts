@@ -1,0 +1,135 @@
+/**
+ * Idempotency records (docs/protocol.md rule 20). A record binds a caller's idempotency key to one operation and its
+ * outcome for 24 hours, so that any process can retry the write safely.
+ */
+import { IDEMPOTENCY_LIFETIME_MS } from '../defaults.js';
+import { isIncarnation, isNone, isWellFormed, type Ballot } from '../register/ballot.js';
+import { GUARANTEES, type Guarantee } from '../receipt.js';
+import type { Expectation, Mutation } from '../register/operation.js';
+import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../register/slab-allocator.js';
+import type { Version } from '../register/version.js';
+import type { CounterFailure, CounterResult } from '../register/counter.js';
+
+/** Keys with this prefix are reserved for the cluster's metadata; clients may not use them. */
+export const RESERVED_PREFIX = '\u0000';
+const CLAIM_PREFIX = `${RESERVED_PREFIX}claim/`;
+
+const OPERATION_NAME_LENGTH_MAX = 255;
+
+export interface RecordedOutcome {
+  /** False if the write's condition failed. */
+  readonly applied: boolean;
+  /** Whether the key had a value before the write; null if unknown. */
+  readonly existed: boolean | null;
+  /** The result of an increment, or the index of the item whose check failed a transaction. */
+  readonly counter?: CounterResult | undefined;
+  /** Set if the transaction's item failed because its increment was refused. */
+  readonly incrementFailure?: CounterFailure | undefined;
+  readonly version: Version;
+  /** The consistency guarantee of the original reply. The reply to a retry never reports a stronger one. */
+  readonly guarantee: Guarantee;
+  /** The ballot under which the write was accepted. */
+  readonly accepted: Ballot;
+}
+
+export interface IdempotencyRecord {
+  readonly key: string;
+  readonly fingerprint: number;
+  /** The operation id that every attempt with this idempotency key uses. */
+  readonly operation: Ballot;
+  /**
+   * True if unlisted attempts may run the operation, as those of releases before 0.3.0 do. `operation` is then final.
+   */
+  readonly shared: boolean;
+  /** The attempts that may have applied `operation`, or may still apply it. Default: the record's creator. */
+  readonly attempts?: readonly string[] | undefined;
+  readonly outcome: RecordedOutcome | null;
+}
+
+/** The id of the attempt that created a record. */
+export const CREATOR_ATTEMPT = '';
+
+/** Returns the record's listed attempts, except `attempt`. */
+export function otherAttempts(
+  { attempts = [CREATOR_ATTEMPT] }: IdempotencyRecord,
+  attempt: string | undefined,
+): string[] {
+  return attempts.filter((id) => id !== attempt);
+}
+
+export function idempotencyRecordKey(name: string): string {
+  return CLAIM_PREFIX + name;
+}
+
+export function isIdempotencyRecordKey(key: string): boolean {
+  return key.startsWith(CLAIM_PREFIX);
+}
+
+export function isReserved(key: string): boolean {
+  return key.startsWith(RESERVED_PREFIX);
+}
+
+/** Returns an error message if the idempotency key is invalid. */
+export function idempotencyKeyProblem(name: string): string | undefined {
+  if (name.length === 0 || name.length > OPERATION_NAME_LENGTH_MAX) {
+    return `an operation id must have 1 to ${OPERATION_NAME_LENGTH_MAX} characters; this one has ${name.length}`;
+  }
+  return name.isWellFormed()
+    ? undefined
+    : 'an operation id must be valid Unicode: this one holds half of a surrogate pair';
+}
+
+/** Builds the conditional put that stores an idempotency record. */
+export function idempotencyRecordPut(claim: IdempotencyRecord, expect: Expectation): Mutation {
+  const value = encodeIdempotencyRecord(claim);
+  return { kind: 'put', value, encoding: 'bytes', ttlMs: IDEMPOTENCY_LIFETIME_MS, expect };
+}
+
+export function encodeIdempotencyRecord(claim: IdempotencyRecord): Uint8Array {
+  return utf8Of(formatIdempotencyRecord(claim));
+}
+
+/** Returns undefined if the value is not a valid idempotency record. */
+export function decodeIdempotencyRecord(value: Uint8Array): IdempotencyRecord | undefined {
+  return parseIdempotencyRecord(decoder.decode(value));
+}
+
+const decoder = new TextDecoder();
+const encoder = new TextEncoder();
+const allocateBytes = slabAllocator(SHARED_STATE_BYTES_MAX);
+
+/** Encodes text as UTF-8. ASCII text goes into a slab, which is cheaper than a buffer of its own. */
+function utf8Of(text: string): Uint8Array {
+  const bytes = allocateBytes(text.length);
+  return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
+}
+
+/** Serializes an idempotency record. JSON is used because records are few and should be readable in exports. */
+export function formatIdempotencyRecord(claim: IdempotencyRecord): string {
+  return JSON.stringify(claim);
+}
+
+/** Returns undefined if the text is not a valid idempotency record. */
+export function parseIdempotencyRecord(text: string): IdempotencyRecord | undefined {
+  let claim: Partial<IdempotencyRecord> | null;
+  try {
+    claim = JSON.parse(text) as Partial<IdempotencyRecord> | null;
+  } catch {
+    return undefined;
+  }
+  if (typeof claim !== 'object' || claim === null) return undefined;
+  const { key, fingerprint, operation, shared, outcome, attempts } = claim;
+  if (typeof key !== 'string' || typeof fingerprint !== 'number' || typeof shared !== 'boolean') return undefined;
+  if (typeof operation !== 'object' || (operation as Ballot | null) === null || !isWellFormed(operation))
+    return undefined;
+  if (outcome === undefined || (outcome !== null && !isOutcome(outcome))) return undefined;
+  if (attempts === undefined) return { key, fingerprint, operation, shared, outcome };
+  const isList = Array.isArray(attempts) && attempts.every((id) => typeof id === 'string');
+  return isList ? { key, fingerprint, operation, shared, outcome, attempts } : undefined;
+}
+
+function isOutcome(outcome: Partial<RecordedOutcome>): boolean {
+  const { version, guarantee, accepted } = outcome;
+  const isValid = isIncarnation(version?.incarnation) && GUARANTEES.includes(guarantee as Guarantee);
+  return isValid && accepted !== undefined && (isNone(accepted) || isWellFormed(accepted));
+}

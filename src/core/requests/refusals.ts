@@ -1,0 +1,376 @@
+/** A node's error replies. Each message states the cause, the effect on the data and the remedy. */
+import { causeOnly } from './nested-failure.js';
+import type { Ballot } from '../register/ballot.js';
+import { CLOCK_BOUND_MS } from '../defaults.js';
+import type { ErrorCode, ErrorDetails } from '../errors.js';
+import type { Level } from '../level.js';
+import type { Skew } from '../register/seen-ballots.js';
+import type { ReceiptShape } from '../receipt.js';
+import type { ErrorReply, Reply } from './request.js';
+import type { Version } from '../register/version.js';
+import type { CounterFailure } from '../register/counter.js';
+
+export interface Shortfall {
+  readonly level: Level;
+  readonly required: number;
+  readonly received: number;
+  readonly missing: readonly string[];
+}
+
+function refuse(error: ErrorDetails, version?: Version): ErrorReply {
+  return { kind: 'error', error, version };
+}
+
+/** Builds a retryable error for a request that had no effect. */
+function retryableReply(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
+  return refuse({ code, message, definite: true, retryable: true, ...more });
+}
+
+/** Builds a non-retryable error for a request that had no effect. */
+function never(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
+  return refuse({ code, message, definite: true, retryable: false, ...more });
+}
+
+function counts(shortfall: Shortfall | undefined): Partial<ErrorDetails> {
+  if (shortfall === undefined) return {};
+  const { required, received, missing } = shortfall;
+  return { required, received, missing };
+}
+
+function names(missing: readonly string[]): string {
+  return missing.length === 0 ? 'unknown' : missing.join(', ');
+}
+
+export function unavailable(shortfall: Shortfall): ErrorReply {
+  const { level, required, received, missing } = shortfall;
+  return retryableReply(
+    'UNAVAILABLE',
+    `${level} needs ${required} home replicas of this key and ${received} can be reached; missing: ${names(missing)}. ` +
+      'Nothing was done. Retry when they are back, or ask for a lower level',
+    counts(shortfall),
+  );
+}
+
+/** Builds the error for a read that reaches enough replicas, of which some have no space for the key's value. */
+export function readNeedsSpace({ level, required, received }: Shortfall, full: readonly string[]): ErrorReply {
+  return retryableReply(
+    'UNAVAILABLE',
+    `a read at ${level} needs ${required} replicas that hold this key's value, and the disk is full on ${names(full)}. ` +
+      'Read at QUORUM, or free disk space',
+    { required, received: received - full.length, missing: full },
+  );
+}
+
+/**
+ * Builds the error for an unreachable majority, if the policy or the kind of write (`isDecided`) requires a majority.
+ */
+export function noMajority(policy: string, isDecided: boolean, shortfall: Shortfall): ErrorReply {
+  const { required, received, missing } = shortfall;
+  const why = isDecided
+    ? 'for a write that only a majority can decide (it has a condition or an operation id, or started under PC/EC)'
+    : `under ${policy}`;
+  return retryableReply(
+    'UNAVAILABLE',
+    `${received} of this key's home replicas can be reached and ${required} are needed ${why}; missing: ${names(missing)}. ` +
+      'Nothing was done. Try another node, retry when they are back, or read with allowStale',
+    counts(shortfall),
+  );
+}
+
+/** The write was applied, but on fewer replicas than its level requires. */
+export function levelNotMet(
+  { level, required, received, missing }: Shortfall,
+  version: Version,
+  why = 'some replicas did not answer in time',
+): ErrorReply {
+  return refuse(
+    {
+      code: 'LEVEL_NOT_MET',
+      message:
+        `the write was applied on ${received} of the ${required} copies that ${level} asks for; missing: ${names(missing)} (${why}). ` +
+        'It stays applied and readers will see it; do not send it again as a new write',
+      definite: false,
+      retryable: false,
+      required,
+      received,
+      missing,
+    },
+    version,
+  );
+}
+
+export function outcomeUnknown(why: string, shortfall?: Shortfall): ErrorReply {
+  return refuse({
+    code: 'OUTCOME_UNKNOWN',
+    message: `${causeOnly(why)}: the write may have been applied, now or later. Retry with the same operation id, or read the key`,
+    definite: false,
+    retryable: true,
+    ...counts(shortfall),
+  });
+}
+
+export function timeout(why: string, shortfall?: Shortfall): ErrorReply {
+  return retryableReply(
+    'TIMEOUT',
+    `${why} before the deadline. Nothing was written; retry with a longer timeout`,
+    counts(shortfall),
+  );
+}
+
+/**
+ * Turns a definite refusal into OUTCOME_UNKNOWN, because an attempt made before the key was rebalanced may have been
+ * applied (docs/protocol.md rule 7f).
+ */
+export function afterMove(reply: Reply): Reply {
+  const isKnown = reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH';
+  return isKnown
+    ? reply
+    : outcomeUnknown(
+        `the key moved to other nodes during the write, and the retry failed: ${causeOnly(reply.error.message)}`,
+      );
+}
+
+/** Reports a write that missed its deadline: OUTCOME_UNKNOWN if a replica may have accepted it, otherwise TIMEOUT. */
+export function late(mayHaveApplied: boolean, shortfall?: Shortfall): ErrorReply {
+  return mayHaveApplied
+    ? outcomeUnknown('not enough replicas answered in time', shortfall)
+    : timeout('not enough replicas answered', shortfall);
+}
+
+/** Reports a request whose deadline passed while it waited for a transaction's lock. */
+export function stillLocked(mayHaveApplied: boolean): ErrorReply {
+  const why = 'other transactions did not release the key';
+  return mayHaveApplied ? outcomeUnknown(why) : timeout(why);
+}
+
+export function tooOld(floor: number): ErrorReply {
+  return never(
+    'TOO_OLD',
+    "the operation is older than this key's deduplication window, so it was not sent. Retry it as a new operation",
+    { floor },
+  );
+}
+
+export function opMismatch(): ErrorReply {
+  return never(
+    'OP_MISMATCH',
+    'this operation id was used with another payload or by another user, or was resolved as not applied. ' +
+      'Nothing was changed; use one id for one write',
+  );
+}
+
+/** The key's state as read by a conditional write whose condition failed. */
+export interface Found {
+  readonly version: Version;
+  readonly existed: boolean;
+  readonly receipt: ReceiptShape;
+  /** The accepted ballot of the observed state; NO_BALLOT if it is no longer known. */
+  readonly accepted: Ballot;
+  readonly serverMicros: number;
+}
+
+export function conditionFailed(found: Found): ErrorReply {
+  const message = found.existed
+    ? "the key's version differs from the expected one. Nothing was changed; read the key again to get its current version"
+    : 'the key has no value. Nothing was changed';
+  return { ...found, kind: 'error', error: { code: 'CONDITION_FAILED', message, definite: true, retryable: false } };
+}
+
+/** Describes the skew between two clocks. It names both hosts, since either clock may be the wrong one. */
+export function skewed(who: string, { replica, ahead }: Skew): string {
+  return (
+    `the clock of ${who} is ${(ahead / 1e6).toFixed(1)} s ahead of the clock of ${replica} ` +
+    `(maximum skew: ${CLOCK_BOUND_MS / 1_000} s)`
+  );
+}
+
+export function clockSkew(who: string, skew: Skew): ErrorReply {
+  return retryableReply('CLOCK_SKEW', `${skewed(who, skew)}. Nothing was done; check NTP on both hosts`);
+}
+
+export function overloaded(what: string): ErrorReply {
+  return retryableReply('OVERLOADED', `${what}. Nothing was done; retry after a pause`, { retryAfterMs: 100 });
+}
+
+/** Not retryable, because space rarely returns within a call's timeout. See `isDiskFullError`. */
+export function diskFull(full: readonly string[], required: number, usable: number): ErrorReply {
+  return never(
+    'OVERLOADED',
+    `the disk is full on ${names(full)}: this write needs ${required} replicas with free space, and has ${usable}. ` +
+      'Nothing was written. Reads and deletes still work; delete data, free disk space or add nodes',
+    { required, missing: full },
+  );
+}
+
+/** Sheds a request that would time out behind the large values already in flight. */
+export function tooLate(neededMs: number, timeoutMs: number): ErrorReply {
+  return overloaded(
+    `this node is busy with large values and needs ${Math.ceil(neededMs)} ms for this request, whose timeout is ` +
+      `${Math.floor(timeoutMs)} ms`,
+  );
+}
+
+export function throttled(ratePerSecond: number, retryAfterMs: number): ErrorReply {
+  const afterMs = Math.ceil(retryAfterMs);
+  return retryableReply(
+    'THROTTLED',
+    `this client exceeded its rate limit of ${ratePerSecond} requests a second at this node. ` +
+      `Nothing was done; send it again in ${afterMs} ms, or raise clientLimit in the cluster file`,
+    { retryAfterMs: afterMs },
+  );
+}
+
+export function aboveClientLimit(cost: number, burst: number): ErrorReply {
+  return invalid(
+    `the request costs as much as ${Math.ceil(cost)} requests, and the burst limit per client is ${burst}: ` +
+      'send a smaller request, or raise the burst of clientLimit in the cluster file',
+  );
+}
+
+/** Released clients compare this text exactly, so it must not change. */
+export const STOPPING = 'this node is stopping. Nothing was done; ask another node';
+
+/** Refuses a request during shutdown. `received: 0` makes the client fail over immediately. */
+export function stopping(): ErrorReply {
+  return retryableReply('UNAVAILABLE', STOPPING, { received: 0, reason: 'stopping' });
+}
+
+/** Refuses a request while the node is not a voter. `received: 0` makes the client fail over immediately. */
+export function notVoting(why: string): ErrorReply {
+  const message = `this node cannot serve requests yet: ${why}. Nothing was done; ask another node`;
+  return retryableReply('UNAVAILABLE', message, { received: 0 });
+}
+
+export function invalid(message: string): ErrorReply {
+  return never('INVALID_ARGUMENT', `${message}. Nothing was done`);
+}
+
+export function unreadable(why: string): ErrorReply {
+  return retryableReply('UNAVAILABLE', `the keys of this node cannot be read: ${why}`);
+}
+
+export function reservedKey(): ErrorReply {
+  return invalid('keys that begin with the character U+0000 are reserved for cluster metadata');
+}
+
+/**
+ * Refuses to list keys for a client with a different view of the membership, because keys may have moved to other
+ * nodes.
+ */
+export function membershipMismatch(): ErrorReply {
+  return never(
+    'CONDITION_FAILED',
+    'the client and this node have different membership configurations. Nothing was read',
+  );
+}
+
+/** Refuses a scan because too few of the replicas `replicas` can be read, so that their keys could be missing. */
+export function scanIncomplete(replicas: readonly string[], shortfall: Shortfall): ErrorReply {
+  return retryableReply(
+    'UNAVAILABLE',
+    `keys cannot be listed at ${shortfall.level}: ${names(shortfall.missing)} cannot be read, and keys whose replicas ` +
+      `are ${replicas.join(', ')} could be missing. Nothing was changed; when these nodes are back, continue from the last ` +
+      'cursor or start again',
+    counts(shortfall),
+  );
+}
+
+/** Refuses to coordinate a scan during a rolling upgrade. The SDK then merges the nodes' key lists itself. */
+export function scanUnsupported(): ErrorReply {
+  return never(
+    'CONDITION_FAILED',
+    'a node of the cluster runs a release that cannot serve a cluster-wide scan. Nothing was read; finish the upgrade',
+  );
+}
+
+const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, string]>> = {
+  'below-min': ['CONDITION_FAILED', 'the increment would leave the value below min. Nothing was changed'],
+  'above-max': ['CONDITION_FAILED', 'the increment would leave the value above max. Nothing was changed'],
+  'not-integer': [
+    'INVALID_ARGUMENT',
+    "the key's value is not an integer. Nothing was changed; put an integer, or delete the key",
+  ],
+  overflow: [
+    'INVALID_ARGUMENT',
+    `the increment would overflow: a counter must stay within ±${Number.MAX_SAFE_INTEGER}. Nothing was changed; use update with a bigint for larger values`,
+  ],
+};
+
+export function counterError(failure: CounterFailure): ErrorDetails {
+  return { ...never(...COUNTER_PROBLEMS[failure]).error, incrementFailure: failure };
+}
+
+/**
+ * Returns the error for the caller. Between nodes and the SDK, every refused increment is a failed condition, and a
+ * failed condition does not name its key. `absentKey` is the key of a write that required it to have no value.
+ */
+export function callerError({ error, counter, existed, failedItem }: ErrorReply, absentKey?: string): ErrorDetails {
+  if (typeof counter === 'string')
+    return { ...counterError(counter), ...(failedItem !== undefined && { message: error.message }) };
+  if (absentKey === undefined || error.code !== 'CONDITION_FAILED' || existed !== true) return error;
+  const message = `the key ${JSON.stringify(absentKey)} already exists. Nothing was changed; use another key, or update this one`;
+  return { ...error, message };
+}
+
+/** The SDK compares this text exactly before it falls back to compare-and-set, so it must not change. */
+export const INCREMENT_UNSUPPORTED =
+  'no reachable replica of this key runs a release that supports increments. Nothing was done; finish the upgrade, or use compare-and-set';
+
+export function incrementUnsupported(): ErrorReply {
+  return never('UNAVAILABLE', INCREMENT_UNSUPPORTED);
+}
+
+export function computedWritesUnsupported(): ErrorReply {
+  return never(
+    'UNAVAILABLE',
+    'increment and keepExpiry in a transaction need nodes of release 0.4.0 or later, and no such replica is reachable. Nothing was done; finish the upgrade, or read the key and put it',
+  );
+}
+
+export function transactionsUnsupported(): ErrorReply {
+  return never(
+    'UNAVAILABLE',
+    'this node runs a release without transactions. Nothing was done; upgrade every node, then run "fulcrum transactions --enable"',
+  );
+}
+
+export function transactionsDisabled(): ErrorReply {
+  return never(
+    'UNAVAILABLE',
+    'transactions are not enabled on this cluster, because it has run an older release. Nothing was done; ' +
+      'upgrade every node, then run "fulcrum transactions --enable", which ends rollback',
+  );
+}
+
+/** `received: 0` makes the client fail over immediately. */
+export function transactionsUnconfirmed(): ErrorReply {
+  const message =
+    'no majority of the nodes confirmed that transactions are enabled. Nothing was done; retry, or ask another node';
+  return retryableReply('UNAVAILABLE', message, { received: 0 });
+}
+
+export function notReplica(): ErrorReply {
+  return retryableReply(
+    'STALE_EPOCH',
+    'the request was forwarded to a node that is not a replica of the key: the nodes disagree on the membership. Nothing was done',
+  );
+}
+
+/** The idempotency record could not be written, so this attempt did not run the operation. */
+export function opIdNotRegistered(name: string, cause: ErrorDetails | undefined): ErrorReply {
+  return retryableReply(
+    cause?.code === 'TIMEOUT' ? 'TIMEOUT' : 'UNAVAILABLE',
+    `the operation id ${JSON.stringify(name)} could not be registered${cause === undefined ? '' : ` (${cause.message})`}. ` +
+      'This attempt wrote nothing; retry with the same operation id',
+    { required: cause?.required, received: cause?.received, missing: cause?.missing },
+  );
+}
+
+export function alarm(): ErrorReply {
+  return refuse({
+    code: 'OUTCOME_UNKNOWN',
+    message: "a replica reported a protocol violation and the request was stopped. See the nodes' logs",
+    definite: false,
+    retryable: false,
+  });
+}

@@ -1,0 +1,162 @@
+/** Per-client rate limiting, and load shedding of large writes that would miss their deadline. */
+import { CLIENTS_LIMITED_MAX, LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { pageCost, reservePage } from '../../core/limits/page-cost.js';
+import type { ClientLimit } from '../../core/limits/token-bucket.js';
+import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
+import {
+  isRangeRequest,
+  sizeOf,
+  type ErrorReply,
+  type GetRequest,
+  type Reply,
+  type Request,
+  type ScanRequest,
+  type ValueReply,
+} from '../../core/requests/request.js';
+import { TokenBucket } from '../../core/limits/token-bucket.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Caller, Kv } from '../../ports/kv.js';
+import * as refusals from '../../core/requests/refusals.js';
+
+/** Minimum interval between sweeps for idle clients. */
+const SWEEP_AFTER_MS = 1_000;
+
+/**
+ * Rate limiter with one token bucket per client. When the table is full, clients with a full bucket are evicted, since
+ * a new bucket would be identical. If none can be evicted, new clients share one bucket and later get an empty one of
+ * their own, so no client ever exceeds its limit.
+ */
+export class ClientAdmission {
+  readonly #limit: ClientLimit;
+  readonly #clientsMax: number;
+  readonly #buckets = new Map<string, TokenBucket>();
+  readonly #others: TokenBucket;
+  #sharedMs = -Infinity;
+  #sweptMs = -Infinity;
+
+  constructor(limit: ClientLimit, clientsMax = CLIENTS_LIMITED_MAX) {
+    this.#limit = limit;
+    this.#clientsMax = clientsMax;
+    this.#others = new TokenBucket(limit);
+  }
+
+  /** Number of clients that have their own token bucket for rate limiting. */
+  get clients(): number {
+    return this.#buckets.size;
+  }
+
+  /** Charges the client for a request. Returns an error reply if the client is over its limit. */
+  refusal(client: string, request: Request, nowMs: number): ErrorReply | undefined {
+    const cost = this.#costOf(request);
+    const { burst } = this.#others;
+    if (cost > burst) return refusals.aboveClientLimit(cost, burst);
+    const bucket = this.#bucketOf(client, nowMs);
+    const taken = bucket.tryTake(cost, nowMs);
+    if (!taken.granted) return refusals.throttled(this.#limit.ratePerSecond, taken.retryAfterMs);
+    // The further keys may put the bucket into debt, so that a transaction with more keys than the burst can run.
+    if (request.kind === 'mutate' && request.operation.mutation.kind === 'transaction')
+      bucket.charge(Math.max(0, request.operation.mutation.items.length - 1));
+    return undefined;
+  }
+
+  /**
+   * Reserves the tokens for the values of a page whose request was admitted. The bucket may go into debt, so that
+   * cheaper requests cannot starve a scan. `settle` corrects the charge once the reply is known.
+   */
+  reserve(client: string, request: ScanRequest, nowMs: number): { limit: number; settle: (reply: Reply) => void } {
+    const { perByte = 0 } = this.#limit;
+    const bucket = this.#bucketOf(client, nowMs);
+    const { items, tokens } = reservePage(request.limit, bucket, perByte);
+    // Admission has taken the first token.
+    bucket.charge(tokens - 1);
+    const settle = (reply: Reply): void =>
+      bucket.charge(pageCost(reply.kind === 'page' ? reply.keys : [], perByte) - tokens);
+    return { limit: items, settle };
+  }
+
+  #costOf(request: Request): number {
+    const { perByte = 0 } = this.#limit;
+    return perByte === 0 || isRangeRequest(request) ? 1 : 1 + sizeOf(request) * perByte;
+  }
+
+  #bucketOf(client: string, nowMs: number): TokenBucket {
+    const known = this.#buckets.get(client);
+    if (known !== undefined) return known;
+    if (!this.#hasCapacity(nowMs)) {
+      this.#sharedMs = nowMs;
+      return this.#others;
+    }
+    const bucket = new TokenBucket(this.#limit);
+    const isFresh = nowMs - this.#sharedMs > (bucket.burst / bucket.ratePerSecond) * 1_000;
+    if (!isFresh) bucket.tryTake(bucket.burst, nowMs);
+    this.#buckets.set(client, bucket);
+    return bucket;
+  }
+
+  #hasCapacity(nowMs: number): boolean {
+    if (this.#buckets.size < this.#clientsMax) return true;
+    if (nowMs - this.#sweptMs < SWEEP_AFTER_MS) return false;
+    this.#sweptMs = nowMs;
+    for (const [client, bucket] of this.#buckets) {
+      if (bucket.waitMs(bucket.burst, nowMs) === 0) this.#buckets.delete(client);
+    }
+    return this.#buckets.size < this.#clientsMax;
+  }
+}
+
+export class LimitedKv implements Kv {
+  /** Number of requests that the rate limiter has rejected. */
+  throttled = 0;
+  readonly #kv: Kv;
+  readonly #clock: Clock;
+  readonly #admission: ClientAdmission | undefined;
+  /**
+   * Estimates the throughput of large writes while the node is busy. The threshold for busy is the SDK's limit on bytes
+   * in flight, so a single client is enough to start measuring.
+   */
+  readonly #pace = new ThroughputEstimator(LARGE_IN_FLIGHT_BYTES);
+
+  /** Omit `limit` to disable rate limiting. */
+  constructor(kv: Kv, clock: Clock, limit?: ClientLimit) {
+    this.#kv = kv;
+    this.#clock = clock;
+    if (limit !== undefined) this.#admission = new ClientAdmission(limit);
+  }
+
+  execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
+    const admission = this.#admission;
+    if (admission === undefined) return this.#executeInTime(request, done, caller);
+    const client = caller?.client ?? '';
+    const nowMs = this.#clock.monotonicMs();
+    const refused = admission.refusal(client, request, nowMs);
+    if (refused !== undefined) {
+      this.throttled += 1;
+      return done(refused);
+    }
+    if (request.kind !== 'scan' || request.returns !== 'values') return this.#executeInTime(request, done, caller);
+    const { limit, settle } = admission.reserve(client, request, nowMs);
+    const answered = (reply: Reply): void => {
+      settle(reply);
+      done(reply);
+    };
+    this.#kv.execute({ ...request, limit }, answered, caller);
+  }
+
+  tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
+    return this.#admission === undefined ? this.#kv.tryLocalRead?.(request, caller) : undefined;
+  }
+
+  /** Rejects a large write before starting it if, at the measured throughput, it would miss its deadline. */
+  #executeInTime(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
+    const bytes = request.kind === 'mutate' ? sizeOf(request) : 0;
+    if (bytes <= LARGE_VALUE_BYTES) return this.#kv.execute(request, done, caller);
+    const neededMs = this.#pace.msFor(bytes);
+    if (neededMs > request.timeoutMs) return done(refusals.tooLate(neededMs, request.timeoutMs));
+    this.#pace.began(bytes, this.#clock.monotonicMs());
+    const answered = (reply: Reply): void => {
+      this.#pace.ended(bytes, this.#clock.monotonicMs());
+      done(reply);
+    };
+    this.#kv.execute(request, answered, caller);
+  }
+}

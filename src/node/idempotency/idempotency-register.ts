@@ -1,0 +1,82 @@
+/** Reads one idempotency record, and changes it by compare-and-set on the version that it saw last. */
+import {
+  idempotencyRecordKey,
+  idempotencyRecordPut,
+  decodeIdempotencyRecord,
+  type IdempotencyRecord,
+} from '../../core/idempotency/idempotency-record.js';
+import { makeOperation, type Expectation } from '../../core/register/operation.js';
+import type { Reply } from '../../core/requests/request.js';
+import type { Kv } from '../../ports/kv.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+export class IdempotencyRegister {
+  /** How long the last write took. */
+  lastWriteMs = 0;
+  readonly #key: string;
+  #expect: Expectation = 'absent';
+  #seen: IdempotencyRecord | undefined;
+
+  constructor(
+    private readonly context: CoordinatorContext,
+    private readonly execute: Kv['execute'],
+    name: string,
+    /** When requests time out, in milliseconds on the monotonic clock. */
+    public deadlineMs: number,
+  ) {
+    this.#key = idempotencyRecordKey(name);
+  }
+
+  /** `use` receives null if there is no record, and undefined if the record is malformed. */
+  read(use: (record: IdempotencyRecord | null | undefined) => void, fail: (reply: Reply) => void): void {
+    const timeoutMs = Math.max(0, this.deadlineMs - this.context.clock.monotonicMs());
+    this.execute({ kind: 'get', key: this.#key, level: 'QUORUM', allowStale: false, timeoutMs }, (reply) => {
+      if (reply.kind !== 'value' || reply.receipt.degraded) return fail(reply);
+      const record = reply.value === null ? null : decodeIdempotencyRecord(reply.value);
+      this.#expect = record === null ? 'absent' : reply.version;
+      this.#seen = record ?? undefined;
+      use(record);
+    });
+  }
+
+  write(record: IdempotencyRecord, done: (reply: Reply) => void): void {
+    const { mint, clock } = this.context;
+    const id = mint.mint(this.#key, clock.physicalMicros());
+    const operation = makeOperation(id, 'consensus', idempotencyRecordPut(record, this.#expect));
+    const timeoutMs = Math.max(0, this.deadlineMs - clock.monotonicMs());
+    this.execute({ kind: 'mutate', key: this.#key, level: 'QUORUM', operation, name: null, timeoutMs }, (reply) => {
+      if (reply.kind === 'mutated') {
+        this.#expect = reply.version;
+        this.#seen = record;
+        this.lastWriteMs = clock.monotonicMs() - (this.deadlineMs - timeoutMs);
+      }
+      done(reply);
+    });
+  }
+
+  /**
+   * Changes a record that has no outcome yet, rereading it after each conflict. `done` receives the stored record, or
+   * undefined after a failure.
+   */
+  update(
+    change: (record: IdempotencyRecord) => IdempotencyRecord,
+    done: (stored: IdempotencyRecord | undefined) => void,
+  ): void {
+    const before = this.#seen;
+    if (before?.outcome !== null) return done(before);
+    this.write(change(before), (reply) => {
+      if (reply.kind === 'mutated') done(this.#seen);
+      else if (!isConflict(reply)) done(undefined);
+      else
+        this.read(
+          () => this.update(change, done),
+          () => done(undefined),
+        );
+    });
+  }
+}
+
+/** Whether a write may have lost to another one. A preempted compare-and-set ends as unknown (rule 7f). */
+export function isConflict(reply: Reply): boolean {
+  return reply.kind === 'error' && (reply.error.code === 'CONDITION_FAILED' || reply.error.code === 'OUTCOME_UNKNOWN');
+}

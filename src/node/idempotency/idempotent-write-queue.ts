@@ -1,0 +1,55 @@
+/** Runs one attempt per idempotency key at a time. Duplicates wait for its outcome (docs/protocol.md rule 20). */
+import type { IdempotencyRecord } from '../../core/idempotency/idempotency-record.js';
+import type { MutateRequest } from '../../core/requests/request.js';
+import { TransientMap } from '../../core/util/transient-map.js';
+import type { Kv } from '../../ports/kv.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { DeferredOutcomes } from './deferred-outcomes.js';
+import { IdempotentWrite, type IdempotentWriteDeps } from './idempotent-write.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+
+export class IdempotentWriteQueue {
+  /** The waiting duplicates of each attempt in flight. */
+  readonly #waiting = new TransientMap<string, IdempotentWrite[]>();
+  readonly #deps: IdempotentWriteDeps;
+
+  constructor(
+    private readonly context: CoordinatorContext,
+    execute: Kv['execute'],
+  ) {
+    this.#deps = { context, execute, deferred: new DeferredOutcomes(context), onEnd: this.#onEnd };
+  }
+
+  stop(): void {
+    this.#deps.deferred.stop();
+  }
+
+  run(pending: PendingRequest<MutateRequest>, name: string): void {
+    const write = new IdempotentWrite(this.#deps, pending, name);
+    const waiting = this.#waiting.get(name);
+    if (waiting === undefined) {
+      this.#waiting.set(name, []);
+      write.start();
+    } else {
+      waiting.push(write);
+      write.wait();
+      this.#deps.deferred.flush();
+    }
+  }
+
+  readonly #onEnd = (name: string, stored: IdempotencyRecord | undefined): void => {
+    // Defer, so that a long queue of attempts that fail immediately cannot overflow the stack.
+    if (stored === undefined || stored.outcome === null) return this.context.clock.defer(() => this.#startNext(name));
+    const waiting = this.#waiting.get(name)!;
+    this.#waiting.delete(name);
+    for (const write of waiting) write.replay(stored, stored.outcome);
+  };
+
+  #startNext(name: string): void {
+    const waiting = this.#waiting.get(name)!;
+    let next = waiting.shift();
+    while (next?.isAnswered === true) next = waiting.shift();
+    if (next === undefined) this.#waiting.delete(name);
+    else next.start();
+  }
+}

@@ -1,0 +1,77 @@
+/** Decides when a key starts to retain outcomes, and which of them a write drops (docs/protocol.md rules 20h and 20i). */
+import type { Ballot, Micros } from '../../core/register/ballot.js';
+import { NOTHING_DROPPED } from '../../core/register/owner-path.js';
+import { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
+import type { State } from '../../core/register/state.js';
+import { supportsFeature, WIRE_VERSION_MAX } from '../../core/wire-version.js';
+import type { Kv } from '../../ports/kv.js';
+import type { CoordinatorContext, Recording } from '../requests/coordinator-context.js';
+import { OutcomeRecovery } from './outcome-recovery.js';
+
+/** Failed attempts stay unrecorded. Beyond this number, the process takes a new recorder id and forgets them. */
+const UNRECORDED_MAX = 50_000;
+
+export class OutcomeRetention {
+  readonly #recovery: OutcomeRecovery;
+  readonly #isSupported: boolean;
+  #recorder: string;
+  /** Counts, by operation time, this recorder's executions whose outcome is not known to be in its record. */
+  #unrecorded = new Map<Micros, number>();
+  /** Whether a key with retained outcomes was seen, which shows that all members have supported them. */
+  #wasStarted = false;
+
+  constructor(
+    private readonly context: () => CoordinatorContext,
+    execute: Kv['execute'],
+    incarnation: string,
+    wireVersion = WIRE_VERSION_MAX,
+  ) {
+    this.#recovery = new OutcomeRecovery(context, execute);
+    this.#recorder = incarnation;
+    this.#isSupported = supportsFeature('retainedOutcomes', wireVersion);
+  }
+
+  /** An unfinished upgrade must roll back without a conversion, so no key starts before every member is upgraded. */
+  get mayStart(): boolean {
+    const { ring, links, self } = this.context();
+    const isUpgraded = (id: string): boolean =>
+      id === self.node || links.supports(id, 'retainedOutcomes') || (this.#wasStarted && !links.isUp(id));
+    return this.#isSupported && ring.nodes.every(isUpgraded);
+  }
+
+  begin(opTime: Micros): Recording {
+    if (this.#unrecorded.size >= UNRECORDED_MAX) {
+      this.#recorder = this.context().random.hex64();
+      this.#unrecorded = new Map();
+    }
+    const unrecorded = this.#unrecorded;
+    unrecorded.set(opTime, (unrecorded.get(opTime) ?? 0) + 1);
+    const end = (): void => {
+      const count = unrecorded.get(opTime)!;
+      if (count === 1) unrecorded.delete(opTime);
+      else unrecorded.set(opTime, count - 1);
+    };
+    return { recorder: this.#recorder, end };
+  }
+
+  droppable(key: string, retained: RetainedOutcomes): readonly number[] {
+    if (retained.isEmpty) return NOTHING_DROPPED;
+    return retained.recordedIndexes(this.#recorder, this.#unrecorded, this.#recovery.recoveredOf(key));
+  }
+
+  carriedOver(key: string, base: State): RetainedOutcomes | null {
+    const { retained } = base;
+    // Any operation that the state includes may have had an idempotency key.
+    if (retained === null) return this.mayStart ? new RetainedOutcomes(base.opTimeMax) : null;
+    this.#wasStarted = true;
+    return this.#isSupported ? retained.without(this.droppable(key, retained)) : null;
+  }
+
+  storeAll(...args: Parameters<OutcomeRecovery['storeAll']>): void {
+    this.#recovery.storeAll(...args);
+  }
+
+  chosen(key: string, ballot: Ballot, state: State): void {
+    if (state.retained?.isEmpty === false) this.#recovery.consider(key, ballot, state);
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * Lists this node's keys and write conflicts. Each request first reserves memory for a full page, and is rejected if
+ * the node is overloaded.
+ */
+import { LIST_BATCH_MAX, LISTED_BYTES_MAX, LISTED_KEY_BYTES_MAX } from '../../core/defaults.js';
+import { FulcrumError } from '../../core/errors.js';
+import type { Ballot, Micros } from '../../core/register/ballot.js';
+import { NO_KEYS, publicRange, type DeletedKey, type KeyPage } from '../../core/scan/key-range.js';
+import type { ListRequest, Reply } from '../../core/requests/request.js';
+import type { Ring } from '../../core/placement/ring.js';
+import type { AdminService } from '../../ports/admin.js';
+import type { Epochs } from '../../ports/peers.js';
+import type { Done, HeaderEntry, RangePage, Store } from '../../ports/store.js';
+import type { Admission } from '../admission/load-shedding.js';
+import * as refusals from '../../core/requests/refusals.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { Layout } from '../../core/members/rebalance-plan.js';
+import type { LocalCopy } from '../../ports/inspect.js';
+
+/** For load shedding, all requests that list conflicts count as one connection with this name. */
+const OPERATORS = 'operators';
+
+interface ListDeps {
+  readonly self: Pick<Ballot, 'node' | 'incarnation'>;
+  readonly ring: Ring;
+  readonly store: Store;
+  readonly admission: Admission;
+  readonly node: {
+    /** Returns the current time for deciding whether a value has expired. */
+    readonly now: () => Micros;
+    readonly epochs: Epochs;
+  };
+}
+
+/** Lists one page of this node's keys in a range. */
+export function listLocalKeys(
+  deps: ListDeps,
+  request: ListRequest,
+  connection: string,
+  done: (reply: Reply) => void,
+): void {
+  const { self, ring, store, admission, node } = deps;
+  if (request.members !== undefined && request.members !== node.epochs.config)
+    return done(refusals.membershipMismatch());
+  const range = publicRange(request);
+  if (range === undefined) return done({ kind: 'keys', ...NO_KEYS });
+  const full = admission.take(LISTED_BYTES_MAX, connection);
+  if (full !== undefined) return done(refusals.overloaded(full));
+  const answer: Done<KeyPage> = (error, page) => {
+    admission.release(LISTED_BYTES_MAX, connection);
+    done(error === null ? { kind: 'keys', ...page } : refusals.unreadable(error.message));
+  };
+  const limit = Math.min(Math.max(1, request.limit), LIST_BATCH_MAX);
+  store.headers(range, { limit, selects: () => false, bytesMax: LISTED_BYTES_MAX }, (error, page) => {
+    const ballot = { time: 1, node: self.node, incarnation: self.incarnation, sub: 0 };
+    // A sole replica is a majority, so the SDK would trust any tombstone that it lists.
+    const ballotOf = (key: string): Ballot | undefined => (ring.replicasOf(key).length > 1 ? ballot : undefined);
+    answer(error, keyPageOf(page, { now: node.now(), ballotOf }));
+  });
+}
+
+/**
+ * How to list an expired value that has no tombstone yet, or a key with a pending write: as deleted, under a ballot
+ * that no other replica lists. Every SDK release then reads the key instead of skipping or counting it
+ * (docs/protocol.md rule 22c).
+ */
+interface ExpiryListing {
+  readonly now: Micros;
+  /** Returns undefined to list the key as having a value. */
+  readonly ballotOf: (key: string) => Ballot | undefined;
+}
+
+/** Separates the keys that have a value from the deleted ones. */
+export function keyPageOf({ entries, through }: RangePage<HeaderEntry>, expiry?: ExpiryListing): KeyPage {
+  const keys: string[] = [];
+  const deleted: DeletedKey[] = [];
+  let bytes = 0;
+  for (const [index, { key, header }] of entries.entries()) {
+    if (bytes > LISTED_KEY_BYTES_MAX) return { keys, deleted, through: entries[index - 1]!.key };
+    bytes += key.length;
+    const { accepted, state } = header;
+    if (state === null) continue;
+    const needsRead = expiry !== undefined && (state.hasPendingWrite || state.isExpired(expiry.now));
+    const expiredAs = needsRead ? expiry.ballotOf(key) : undefined;
+    if ((state.hasValue || state.hasPendingWrite) && expiredAs === undefined) keys.push(key);
+    else deleted.push({ key, accepted: expiredAs ?? accepted });
+  }
+  return { keys, deleted, through };
+}
+
+/** Lists one page of the writes that this node discarded in conflicts. */
+export function listLocalConflicts(
+  admission: Admission,
+  list: AdminService['conflicts'],
+  ...[after, limit, done]: Parameters<AdminService['conflicts']>
+): void {
+  const full = admission.take(LISTED_BYTES_MAX, OPERATORS);
+  if (full !== undefined) return done(new FulcrumError(refusals.overloaded(full).error), [], undefined);
+  list(after, limit, (...page) => {
+    admission.release(LISTED_BYTES_MAX, OPERATORS);
+    done(...page);
+  });
+}
+
+/** Reports this node's durable record of a key, and the key's replicas. */
+export function inspectLocalCopy(
+  { ring, replica }: CoordinatorContext,
+  { addresses }: Layout,
+  key: string,
+  done: (local: LocalCopy) => void,
+): void {
+  const { replicas, learners } = ring.arcOf(key);
+  const voters = replicas.filter((id) => ring.isMember(id));
+  replica.readable(key, (record) => done({ voters, learners, addresses, record }));
+}

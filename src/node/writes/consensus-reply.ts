@@ -1,0 +1,98 @@
+/** Builds the reply and receipt for a write that went through consensus. */
+import type { Ballot } from '../../core/register/ballot.js';
+import { countBits, majority, replicasIn, requiredReplicas } from '../../core/level.js';
+import type { Decided } from '../../core/register/mutation.js';
+import type { Guarantee, ReceiptShape } from '../../core/receipt.js';
+import { withCounter, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import { conditionFailed, type Found, type Shortfall } from '../../core/requests/refusals.js';
+import { serverMicros, unreachableOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { readsState } from '../../core/register/operation.js';
+import type { State } from '../../core/register/state.js';
+import type { RecordedOutcome } from '../../core/idempotency/idempotency-record.js';
+
+/** Replication status of a committed write. Replica sets are bitmasks in ring order. */
+interface Holders {
+  /** Bitmask of the replicas that accepted exactly this write. */
+  readonly accepted: number;
+  /** Bitmask of the replicas that have this write or a later one. */
+  readonly acknowledged: number;
+  readonly rounds: number;
+  readonly degraded: boolean;
+}
+
+export function receiptOf(
+  { shapes }: CoordinatorContext,
+  pending: PendingRequest<MutateRequest>,
+  { weak, replayed, superseded }: Pick<Decided, 'weak' | 'replayed' | 'superseded'>,
+  { accepted, acknowledged, rounds, degraded }: Holders,
+): ReceiptShape {
+  const { operation, name } = pending.request;
+  // A last-writer-wins write, or a write that follows one, is not linearizable even if it went through consensus
+  // (docs/protocol.md rules 11 and 12).
+  const guarantee: Guarantee = weak || operation.form === 'latency' ? 'quorum' : 'linearizable';
+  return pending.receipt(shapes, {
+    guarantee,
+    answered: acknowledged,
+    durableCopies: superseded === true ? 0 : countBits(accepted),
+    rounds,
+    degraded: degraded && shapes.mayDegrade,
+    replayed,
+    superseded,
+    afterLatencyWrite: weak,
+    decided: readsState(operation.mutation) || name !== null,
+  });
+}
+
+/** Builds the result of a write: the version that it created or, if its condition failed, the version it found. */
+export function writeResult(
+  { clock }: CoordinatorContext,
+  { startedMs, request: { operation } }: PendingRequest<MutateRequest>,
+  { version, existed, counter, replayed }: Decided,
+  { ballot: accepted, state }: { readonly ballot: Ballot; readonly state: State },
+  receipt: ReceiptShape,
+): MutateReply & Found {
+  const micros = serverMicros(clock, startedMs);
+  if (operation.retention !== undefined && !replayed && state.retained?.has(operation.id) === true)
+    return withCounter(
+      { kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros, isRetained: true },
+      counter,
+    );
+  return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
+}
+
+/** Builds the reply to a repeated write from its idempotency record. */
+export function recordedReply(
+  context: CoordinatorContext,
+  pending: PendingRequest,
+  { applied, existed, version, accepted, guarantee, counter }: RecordedOutcome,
+): Reply {
+  const { replicas, startedMs } = pending;
+  pending.unreachable = unreachableOf(context, replicas);
+  const receipt = pending.receipt(context.shapes, {
+    guarantee,
+    answered: 0,
+    durableCopies: majority(replicas.length),
+    rounds: 1,
+    replayed: true,
+    decided: true,
+  });
+  const micros = serverMicros(context.clock, startedMs);
+  if (!applied)
+    return withCounter(
+      conditionFailed({ version, existed: existed === true, receipt, accepted, serverMicros: micros }),
+      counter,
+    );
+  return withCounter({ kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros }, counter);
+}
+
+/** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
+export function shortfallOf(
+  context: CoordinatorContext,
+  { replicas, level }: PendingRequest,
+  acknowledged: number,
+): Shortfall {
+  const required = requiredReplicas(level, replicas.length);
+  const missing = replicasIn(replicas, acknowledged === 0 ? unreachableOf(context, replicas) : ~acknowledged);
+  return { level, required, received: replicas.length - missing.length, missing };
+}

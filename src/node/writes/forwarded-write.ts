@@ -1,0 +1,141 @@
+/**
+ * A write that one replica forwards to another. If the target fails or stalls, this node runs the same operation
+ * itself, and the first attempt that learns the outcome answers (docs/protocol.md rule 25b).
+ */
+import type { ErrorCode } from '../../core/errors.js';
+import * as refusals from '../../core/requests/refusals.js';
+import { hasUnassignedId } from '../../core/register/assigned-id.js';
+import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
+import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
+import type { CoordinatorContext, Ticking } from '../requests/coordinator-context.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import { distanceMs } from '../requests/replica-distance.js';
+
+export interface ForwardingNode {
+  /** Runs the write on this node. */
+  coordinate(pending: PendingRequest<MutateRequest>): void;
+  /** Suspends forwarding to the replica. */
+  avoid(replica: string): void;
+  stopAvoiding(replica: string): void;
+}
+
+/** The share of a timeout after which the target counts as stalled. The rest is left for the local attempt. */
+const STALL_SHARE = 0.5;
+/** Keeps callers with very short timeouts from making this node compete with a healthy target. */
+const STALL_MIN_MS = 100;
+/** The hop, and the five rounds of a first write with an idempotency key. */
+const IDEMPOTENT_ROUND_TRIPS = 6;
+/** The hop, and the owner's round. */
+const ROUND_TRIPS = 2;
+/** One more than a healthy target needs for a burst on an idle key. */
+const STALL_MIN_ROUND_TRIPS = 5;
+
+/** Refusals that are specific to the target, so that another coordinator may succeed. */
+const TARGET_FAULTS: readonly ErrorCode[] = ['UNAVAILABLE', 'CLOCK_SKEW', 'STALE_EPOCH'];
+
+export class ForwardedWrite implements ReplySink, Ticking {
+  #hasStalled = false;
+  /** Extra time for a target that waits for a transaction's lock, and may then answer late (rule T7). */
+  #extensionMs = 0;
+  #remoteFailure: ErrorReply | undefined;
+  #local: 'idle' | 'running' | ErrorReply = 'idle';
+
+  constructor(
+    private readonly context: CoordinatorContext,
+    private readonly node: ForwardingNode,
+    private readonly pending: PendingRequest<MutateRequest>,
+    private readonly target: string,
+  ) {}
+
+  start(): void {
+    this.context.calls.begins(this);
+    this.context.links.forward(this.target, this.pending.request, this, 0);
+  }
+
+  onReply(_token: number, _from: string, answer: PeerAnswer): void {
+    if (answer.kind !== 'forwarded') return this.#targetFailed(this.#noReply());
+    const { reply } = answer;
+    if (isInconclusive(reply)) {
+      if (TARGET_FAULTS.includes(reply.error.code)) return this.#targetFailed(reply);
+      this.#remoteFailure = reply;
+      if (!reply.error.definite) this.#takeOver();
+      return this.#failIfDone();
+    }
+    // This node had a quorum, so a target that degrades writes reaches fewer replicas.
+    if (reply.kind === 'mutated' && reply.receipt.degraded) this.node.avoid(this.target);
+    else this.node.stopAvoiding(this.target);
+    this.#end(reply);
+  }
+
+  tick(nowMs: number): void {
+    if (this.#remoteFailure !== undefined) return;
+    if (nowMs >= this.pending.deadlineMs + this.#extensionMs) {
+      if (nowMs - this.pending.startedMs >= STALL_SHARE * this.context.attemptTimeoutMs()) this.node.avoid(this.target);
+      this.#remoteFailure = this.#noReply();
+      this.#failIfDone();
+    } else if (!this.context.links.reachable(this.target)) this.#targetFailed(this.#noReply());
+    else if (!this.#hasStalled && nowMs >= this.#stalledAtMs) this.#onStalled();
+  }
+
+  /** If the key is locked, this node would wait too, and then compete with the target for the key. */
+  #onStalled(): void {
+    const { context, pending } = this;
+    this.#hasStalled = true;
+    if (context.replica.cachedNewest(pending.key)?.state?.intent == null) {
+      this.node.avoid(this.target);
+      this.#takeOver();
+    } else this.#extensionMs = Math.min(pending.request.timeoutMs, context.attemptTimeoutMs());
+  }
+
+  get #stalledAtMs(): number {
+    const { request, startedMs } = this.pending;
+    const waitMs = Math.max(STALL_MIN_MS, Math.min(this.context.attemptTimeoutMs(), STALL_SHARE * request.timeoutMs));
+    const roundTrips = request.name === null ? ROUND_TRIPS : IDEMPOTENT_ROUND_TRIPS;
+    const roundTripMs = distanceMs(this.context, this.target);
+    return startedMs + Math.max(waitMs + roundTrips * roundTripMs, STALL_MIN_ROUND_TRIPS * roundTripMs);
+  }
+
+  #targetFailed(failure: ErrorReply): void {
+    this.#remoteFailure = failure;
+    if (failure.error.definite) this.node.avoid(this.target);
+    this.#takeOver();
+    this.#failIfDone();
+  }
+
+  #takeOver(): void {
+    const { pending, context } = this;
+    if (this.#local !== 'idle' || pending.isAnswered || context.clock.monotonicMs() >= pending.deadlineMs) return;
+    if (!context.ring.isAt(pending.key, pending.replicas)) return;
+    // The two nodes would assign different ids, and apply the write twice.
+    if (hasUnassignedId(pending.request.operation) && this.#remoteFailure?.error.definite !== true) return;
+    this.#local = 'running';
+    const attempt = pending.attempt(pending.request, (reply) => {
+      if (!isInconclusive(reply)) return this.#end(reply);
+      this.#local = reply;
+      this.#failIfDone();
+    });
+    this.node.coordinate(attempt);
+  }
+
+  /** Fails the write once no attempt is running. The failure is definite only if every attempt's is (rule 21). */
+  #failIfDone(): void {
+    const remote = this.#remoteFailure;
+    const local = this.#local;
+    if (remote === undefined || local === 'running') return;
+    this.#end(local === 'idle' || !remote.error.definite ? remote : local);
+  }
+
+  #noReply(): ErrorReply {
+    return refusals.outcomeUnknown(`the write was forwarded to ${this.target}, which did not answer`);
+  }
+
+  #end(reply: Reply): void {
+    this.context.calls.ends(this);
+    this.pending.answer(reply);
+  }
+}
+
+/** Whether the reply describes one attempt only, so that another attempt may still apply the operation. */
+function isInconclusive(reply: Reply): reply is ErrorReply {
+  return reply.kind === 'error' && (reply.error.retryable || reply.error.code === 'TOO_OLD');
+}

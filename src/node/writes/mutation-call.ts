@@ -1,0 +1,307 @@
+/** Coordinates the writes to one key that could not complete in a batch (docs/protocol.md rules 7, 10 and 13). */
+import { damagedKey } from '../../core/requests/damage-refusal.js';
+import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
+import { countBits, requiredReplicas } from '../../core/level.js';
+import { blockingIntent, type Decided, type Outcome } from '../../core/register/mutation.js';
+import type { Proposer } from '../../core/register/proposer.js';
+import { withCounter, type MutateRequest, type Reply } from '../../core/requests/request.js';
+import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import * as refusals from '../../core/requests/refusals.js';
+import type { QueuedCall } from '../requests/key-queue.js';
+import { catchUp, SlowPath } from '../requests/slow-path.js';
+import type { Ticking, CoordinatorContext } from '../requests/coordinator-context.js';
+import { includesOwnerWrite } from '../../core/register/owner-path.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import { isStep, readsState } from '../../core/register/operation.js';
+import type { Intent } from '../../core/register/intent.js';
+import { BLOCKED } from '../../core/transaction/transaction-replies.js';
+import { queuePosition, waitDeadlineMs, withTimeToFinish } from './waiting-write.js';
+
+/** One of the write requests that are combined into a single consensus round. */
+interface Member {
+  readonly pending: PendingRequest<MutateRequest>;
+  /**
+   * Whether the policy favours availability and has lowered the consistency level from ALL to a majority, because a
+   * replica is unreachable.
+   */
+  readonly degraded: boolean;
+  /** Whether an earlier attempt on this node may have applied the write. */
+  readonly mayHaveApplied: boolean;
+  /** The outcome that the owner path computed, if the write failed to get a majority there. */
+  readonly ownerOutcome?: Decided;
+  /** Whether an intent in the local record may be out of date, so that only a prepare round can tell. */
+  readonly mayBeStale?: boolean;
+  /** Set once the write has waited for a transaction: when it stops waiting, for this one or any later one. */
+  readonly waitUntilMs?: number;
+}
+
+export class MutationCall implements QueuedCall, Ticking {
+  readonly isRetry: boolean;
+  readonly #context: CoordinatorContext;
+  readonly #key: string;
+  readonly #replicas: readonly string[];
+  #members: readonly Member[];
+  /** The running consensus round. Undefined while this call waits behind other operations on the key. */
+  #path: SlowPath | undefined;
+
+  constructor(context: CoordinatorContext, member: Member) {
+    this.#context = context;
+    this.#key = member.pending.key;
+    this.#replicas = member.pending.replicas;
+    this.#members = [member];
+    this.isRetry = member.ownerOutcome !== undefined;
+  }
+
+  get hasEnded(): boolean {
+    return this.#members.length === 0;
+  }
+
+  /** Queues this call behind other consensus rounds on the same key. */
+  start(): void {
+    this.#context.calls.begins(this);
+    this.#context.queue.join(this.#key, this);
+  }
+
+  /** Runs the slow path for a write that is already at the head of its key's queue. */
+  resume(): void {
+    this.#context.calls.begins(this);
+    this.#propose();
+  }
+
+  enter(): void {
+    const { calls, queue, replica } = this.#context;
+    replica.newest(this.#key, ({ state }) => {
+      if (state === null && this.#tryFirstWrite()) return;
+      this.#members = this.#members.filter((member) => !member.pending.isAnswered && !this.#tryBatch(member));
+      if (state !== null) this.#members = this.#members.filter((member) => !this.#tryWait(member));
+      if (!this.hasEnded) return this.#propose();
+      calls.ends(this);
+      queue.leave(this.#key);
+    });
+  }
+
+  absorb(other: QueuedCall): boolean {
+    // A rebalance may have moved the key between the two calls, and replica bitmasks depend on the replica list.
+    if (!(other instanceof MutationCall) || other.#replicas !== this.#replicas) return false;
+    if (other.isRetry !== this.isRetry) return false;
+    if (this.#members.length + other.#members.length > COMBINED_OPERATIONS_MAX) return false;
+    this.#members = [...this.#members, ...other.#members];
+    other.#members = [];
+    this.#context.calls.ends(other);
+    return true;
+  }
+
+  /** Answers the writes that the chosen state includes. A write at ALL runs its own round, to reach every replica. */
+  onChosen(replicas: readonly string[], proposer: Proposer): void {
+    if (replicas !== this.#replicas) return;
+    for (const member of this.#members) {
+      const outcome = member.pending.level === 'ALL' ? undefined : includedOutcome(member, proposer);
+      if (outcome !== undefined)
+        member.pending.answer(this.#applied(proposer, member, outcome, proposer.acknowledgedMask));
+    }
+    this.#dropAnswered();
+  }
+
+  tick(nowMs: number): void {
+    const late = this.#members.filter(({ pending }) => nowMs >= pending.deadlineMs && !pending.isAnswered);
+    if (late.length === 0) return;
+    const everyone = this.#members.every(({ pending }) => pending.isAnswered || nowMs >= pending.deadlineMs);
+    if (this.#path === undefined) this.#failExpired(late);
+    // Stop the round if all its requests have timed out, or if a majority has committed it. A committed write at level
+    // ALL is then reported as applied on too few replicas.
+    else if (everyone || this.#path.proposer.isChosen) this.#path.stop();
+    // The round continues for the other requests, so the timed-out operations may still be applied.
+    else for (const { pending } of late) pending.answer(refusals.late(true));
+  }
+
+  /**
+   * Tries to move the write into a single-round-trip batch, which may be possible once the record is cached and the key
+   * is idle.
+   */
+  #tryBatch({ pending, degraded, mayHaveApplied, ownerOutcome }: Member): boolean {
+    // A lock leaves no window entry, so the batch that it failed in would take it again and again (rule 6d).
+    if (ownerOutcome !== undefined && isStep(pending.request.operation.mutation)) return false;
+    const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'latency';
+    return isNew && this.#context.ownerWrites.take(pending);
+  }
+
+  /** Makes the write wait if the local record is locked. A prepare round would interrupt the key's owner (rule T7). */
+  #tryWait(member: Member): boolean {
+    if (member.mayBeStale === true || member.mayHaveApplied) return false;
+    const record = this.#context.replica.cachedNewest(this.#key);
+    if (record?.state == null) return false;
+    const intent = blockingIntent(record.state, member.pending.request.operation, this.#context.links.now());
+    if (intent !== undefined) this.#wait(member, intent, record.accepted);
+    return intent !== undefined;
+  }
+
+  #wait(member: Member, intent: Intent, seenAt: Ballot): void {
+    const context = this.#context;
+    const { pending, mayHaveApplied } = member;
+    const { key, request } = pending;
+    const { mutation } = request.operation;
+    // The caller reacts with further writes to this key, which must not start inside this call.
+    if (mutation.kind === 'lock' && !mutation.waits) return context.clock.defer(() => pending.answer(BLOCKED));
+    const waitUntilMs = member.waitUntilMs ?? waitDeadlineMs(context, pending);
+    context.intents.add(key, intent, seenAt, {
+      ...queuePosition(context, pending),
+      deadlineMs: waitUntilMs,
+      isWrite: true,
+      resume: (mayBeStale) => {
+        if (context.ring.isAt(key, pending.replicas))
+          new MutationCall(context, {
+            ...member,
+            pending: withTimeToFinish(context, pending),
+            mayBeStale,
+            waitUntilMs,
+          }).start();
+        else pending.answer(refusals.stillLocked(mayHaveApplied));
+      },
+      timeOut: () => pending.answer(refusals.stillLocked(mayHaveApplied)),
+    });
+  }
+
+  /** Tries to hand a single new write, and with it the key's queue, to a batch of first writes. */
+  #tryFirstWrite(): boolean {
+    if (this.#members.length !== 1) return false;
+    const { pending, degraded, mayHaveApplied } = this.#members[0]!;
+    if (degraded || mayHaveApplied || pending.isAnswered || !this.#context.firstWrites.take(pending)) return false;
+    this.#members = [];
+    this.#context.calls.ends(this);
+    return true;
+  }
+
+  /** Fails timed-out requests and removes them, so that their operations are not proposed. */
+  #failExpired(late: readonly Member[]): void {
+    for (const { pending, mayHaveApplied } of late) pending.answer(refusals.late(mayHaveApplied));
+    this.#dropAnswered();
+  }
+
+  #dropAnswered(): void {
+    this.#members = this.#members.filter(({ pending }) => !pending.isAnswered);
+    if (this.hasEnded) this.#context.calls.ends(this);
+  }
+
+  #propose(): void {
+    const members = this.#members;
+    const plan = {
+      key: this.#key,
+      replicas: this.#replicas,
+      operations: () => members.map(({ pending }) => pending.request.operation),
+      mayHaveApplied: members.map(({ mayHaveApplied }) => mayHaveApplied),
+      startedMs: members.every(isPlainWrite) ? Math.min(...members.map(({ pending }) => pending.startedMs)) : undefined,
+      waitForAll: members.some(({ pending, degraded }) => pending.level === 'ALL' && !degraded),
+      deadlineMs: Infinity,
+    };
+    this.#path = new SlowPath(this.#context, plan, (proposer) => this.#onEnd(proposer!));
+    this.#path.enter();
+  }
+
+  #onEnd(proposer: Proposer): void {
+    this.#context.calls.ends(this);
+    const waiting = this.#members.filter(({ pending }) => !pending.isAnswered);
+    if (!proposer.isBlocked || waiting.length === 0) return this.#answerAll(proposer, proposer.acknowledgedMask);
+    const deadlineMs = Math.min(...waiting.map(({ pending }) => pending.deadlineMs));
+    catchUp(this.#context, { key: this.#key, replicas: this.#replicas, deadlineMs }, (caughtUp) => {
+      this.#answerAll(proposer, proposer.acknowledgedMask | caughtUp);
+    });
+  }
+
+  /** Replies to all requests. `acknowledged` is the bitmask of replicas with the chosen state or a later one. */
+  #answerAll(proposer: Proposer, acknowledged: number): void {
+    for (const [index, { pending }] of this.#members.entries()) {
+      const reply = pending.isAnswered ? undefined : this.#answer(proposer, index, acknowledged);
+      if (reply !== undefined) pending.answer(reply);
+    }
+    this.#members = [];
+  }
+
+  /** Returns undefined if the write waits for a transaction. */
+  #answer(proposer: Proposer, index: number, acknowledged: number): Reply | undefined {
+    const member = this.#members[index]!;
+    const may = proposer.mayHaveApplied(index);
+    if (proposer.failure !== undefined) return this.#failed(proposer, member, may);
+    const outcome = includedOutcome(member, proposer) ?? proposer.outcomes[index]!;
+    switch (outcome.kind) {
+      case 'applied':
+        return this.#applied(proposer, member, outcome, acknowledged);
+      // If an earlier attempt may have reached a replica, the write may have been applied, so report an unknown outcome
+      // instead of a failure (docs/protocol.md rules 6d and 7f).
+      case 'mismatch':
+        return may && !isStep(member.pending.request.operation.mutation)
+          ? refusals.outcomeUnknown('an earlier attempt may have been applied')
+          : refusals.conditionFailed(this.#found(proposer, member, outcome, acknowledged));
+      case 'too-old':
+        return tooOldReply(outcome, may);
+      case 'op-mismatch':
+        return refusals.opMismatch();
+      case 'conflict':
+        return may ? refusals.outcomeUnknown('an earlier attempt may have been applied') : BLOCKED;
+      case 'blocked':
+        this.#wait({ ...member, mayHaveApplied: may }, outcome.intent, proposer.chosen.ballot);
+        return undefined;
+    }
+  }
+
+  #failed({ failure, skew }: Proposer, member: Member, may: boolean): Reply {
+    const shortfall = shortfallOf(this.#context, member.pending, 0);
+    switch (failure) {
+      case 'unavailable':
+        return may
+          ? refusals.outcomeUnknown('the connection to a majority was lost', shortfall)
+          : refusals.unavailable(shortfall);
+      case 'skew': {
+        const { node } = this.#context.self;
+        return may ? refusals.outcomeUnknown(refusals.skewed(node, skew!)) : refusals.clockSkew(node, skew!);
+      }
+      case 'damaged':
+        return may ? refusals.outcomeUnknown('the stored value of this key is damaged') : damagedKey();
+      case 'alarm':
+        return refusals.alarm();
+      default:
+        return refusals.late(may, shortfall);
+    }
+  }
+
+  #applied(proposer: Proposer, member: Member, outcome: Decided, acknowledged: number): Reply {
+    const mayDegrade = member.degraded && this.#context.shapes.mayDegrade;
+    if (countBits(acknowledged) < requiredReplicas(member.pending.level, this.#replicas.length) && !mayDegrade)
+      return withCounter(
+        refusals.levelNotMet(shortfallOf(this.#context, member.pending, acknowledged), outcome.version),
+        outcome.counter,
+      );
+    const found = this.#found(proposer, member, outcome, acknowledged);
+    return { kind: 'mutated', ...found, existed: outcome.superseded === true ? null : found.existed };
+  }
+
+  #found(
+    { acceptedMask: accepted, rounds, chosen }: Proposer,
+    { pending, degraded }: Member,
+    outcome: Decided,
+    acknowledged: number,
+  ): refusals.Found {
+    const receipt = receiptOf(this.#context, pending, outcome, { accepted, acknowledged, rounds, degraded });
+    return writeResult(this.#context, pending, outcome, chosen, receipt);
+  }
+}
+
+function tooOldReply({ floor, isRenewable }: Extract<Outcome, { kind: 'too-old' }>, mayHaveApplied: boolean): Reply {
+  const reply = mayHaveApplied
+    ? refusals.outcomeUnknown("the operation is older than the key's deduplication window")
+    : refusals.tooOld(floor);
+  return isRenewable === true ? { ...reply, renewAbove: floor } : reply;
+}
+
+/** Returns the outcome of an owner write if the chosen state derives from it (docs/protocol.md rule 6f). */
+function includedOutcome({ ownerOutcome, pending }: Member, proposer: Proposer): Decided | undefined {
+  if (ownerOutcome?.kind !== 'applied' || isStep(pending.request.operation.mutation)) return undefined;
+  return includesOwnerWrite(proposer.chosen.state, ownerOutcome.version)
+    ? { ...ownerOutcome, replayed: true }
+    : undefined;
+}
+
+/** Whether the write could also run without consensus. Only such writes are sampled to compare the levels. */
+function isPlainWrite({ pending: { request } }: Member): boolean {
+  return !readsState(request.operation.mutation) && request.name === null;
+}

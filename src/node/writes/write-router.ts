@@ -1,0 +1,127 @@
+/**
+ * Sends the consensus writes of a key to one replica, so that coordinators do not compete (docs/protocol.md rule 25).
+ */
+import { ATTEMPT_TIMEOUT_MS } from '../../core/defaults.js';
+import { countBits, majority, requiredReplicas } from '../../core/level.js';
+import * as refusals from '../../core/requests/refusals.js';
+import { hasPlaceholderId, hasUnassignedId } from '../../core/register/assigned-id.js';
+import type { Micros } from '../../core/register/ballot.js';
+import { isTransaction, type MutateRequest } from '../../core/requests/request.js';
+import { unreachableOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { ForwardedWrite, type ForwardingNode } from './forwarded-write.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
+
+/** How long a replica gets no forwarded writes after it has failed one. */
+const AVOID_MS = 2_000;
+/** From this round-trip time, a write in a burst can outlast a client's attempt timeout. */
+const FAR_MS = 180;
+/** Twice what a write needs in a burst on an idle key: the hop, the first write's two rounds, and its own round. */
+const FAR_ROUND_TRIPS = 8;
+/** A nearer replica is never skipped, so that callers with very short timeouts do not make nodes compete. */
+const SLOW_MS = 300;
+
+type PendingWrite = PendingRequest<MutateRequest>;
+
+export class WriteRouter implements ForwardingNode {
+  readonly #avoidedUntilMs = new Map<string, number>();
+
+  /** @param execute - coordinates a write on this node */
+  constructor(
+    private readonly context: CoordinatorContext,
+    private readonly execute: (pending: PendingWrite) => void,
+  ) {}
+
+  /**
+   * Extends the timeout of a client's write to distant replicas. The client still accepts a late reply, whereas its
+   * retry may find that the write has left the deduplication window.
+   */
+  allowForDistance(pending: PendingWrite): PendingWrite {
+    const { context } = this;
+    const { request, replicas } = pending;
+    if (!isClientConsensusWrite(pending) || replicas.every((id) => distanceMs(context, id) < FAR_MS)) return pending;
+    // A transaction waits for locks as long as it may, so it must know when its caller stops waiting (rule T17).
+    if (isTransaction(request)) return pending;
+    const first = replicas.find((id) => id === context.self.node || context.links.reachable(id));
+    if (first === undefined) return pending;
+    const quorumMs = quorumDistanceMs(context, replicas, quorumSize(pending));
+    const roundTripMs = Math.max(context.links.clocks.baseRoundTripMs(first), quorumMs);
+    if (roundTripMs < FAR_MS || !canAnswerInTime(roundTripMs, request)) return pending;
+    const timeoutMs = Math.max(request.timeoutMs, Math.ceil(FAR_ROUND_TRIPS * roundTripMs));
+    return pending.attempt({ ...request, timeoutMs }, (reply) => pending.answer(reply));
+  }
+
+  /** Forwards a write to a key that this node replicates. Returns false if this node should coordinate it. */
+  tryForward(pending: PendingWrite): boolean {
+    const target = this.#targetOf(pending);
+    if (target !== undefined) new ForwardedWrite(this.context, this, pending, target).start();
+    return target !== undefined;
+  }
+
+  coordinate(pending: PendingWrite): void {
+    const { operation } = pending.request;
+    if (!hasPlaceholderId(operation)) this.execute(pending);
+    else if (hasUnassignedId(operation) && this.#mayAssignId(pending)) this.#assignId(pending, 0);
+    else pending.answer(refusals.tooOld(operation.id.time));
+  }
+
+  avoid(replica: string): void {
+    this.#avoidedUntilMs.set(replica, this.context.clock.monotonicMs() + AVOID_MS);
+  }
+
+  stopAvoiding(replica: string): void {
+    this.#avoidedUntilMs.delete(replica);
+  }
+
+  #targetOf(pending: PendingWrite): string | undefined {
+    const { context } = this;
+    const { replicas } = pending;
+    const { node } = context.self;
+    if (replicas[0] === node || !isClientConsensusWrite(pending)) return undefined;
+    // Without a quorum, this node refuses or degrades the write itself.
+    const reachable = replicas.length - countBits(unreachableOf(context, replicas));
+    if (reachable < quorumSize(pending)) return undefined;
+    const target = replicas.find((id) => id === node || this.#isUsable(id, pending))!;
+    return target !== node && context.links.supports(target, 'writeForwarding') ? target : undefined;
+  }
+
+  #isUsable(replica: string, { request, startedMs }: PendingWrite): boolean {
+    const { links } = this.context;
+    const roundTripMs = links.clocks.baseRoundTripMs(replica);
+    if (roundTripMs >= SLOW_MS && !canAnswerInTime(roundTripMs, request)) return false;
+    return (
+      links.coordinates(replica) && links.canSend(replica) && startedMs >= (this.#avoidedUntilMs.get(replica) ?? 0)
+    );
+  }
+
+  /** A node of an older release may forward the same request twice. */
+  #mayAssignId({ source, request }: PendingWrite): boolean {
+    if (request.name !== null) return false;
+    return source.origin !== 'peer' || this.context.links.supports(source.connection, 'writeForwarding');
+  }
+
+  #assignId(pending: PendingWrite, floor: Micros): void {
+    const { mint, links, clock } = this.context;
+    const { request, key, deadlineMs } = pending;
+    const operation = { ...request.operation, id: mint.mint(key, links.now(), floor) };
+    const attempt = pending.attempt({ ...request, operation }, (reply) => {
+      const newFloor = reply.kind === 'error' && reply.error.code === 'TOO_OLD' ? reply.error.floor : undefined;
+      if (newFloor === undefined || clock.monotonicMs() >= deadlineMs) pending.answer(reply);
+      else this.#assignId(pending, newFloor);
+    });
+    this.execute(attempt);
+  }
+}
+
+function isClientConsensusWrite({ source, request }: PendingWrite): boolean {
+  return source.origin === 'client' && request.operation.form !== 'latency';
+}
+
+function quorumSize({ level, replicas }: PendingWrite): number {
+  return Math.max(majority(replicas.length), requiredReplicas(level, replicas.length));
+}
+
+/** Whether a round can finish at this distance, and the request has time for a hop and one round. */
+function canAnswerInTime(roundTripMs: number, { timeoutMs }: MutateRequest): boolean {
+  return roundTripMs < ATTEMPT_TIMEOUT_MS && 2 * roundTripMs < timeoutMs;
+}

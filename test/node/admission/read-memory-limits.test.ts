@@ -1,0 +1,56 @@
+import test from 'ava';
+import type { Reply } from '../../../src/core/requests/request.js';
+import { TestCluster } from '../test-cluster.js';
+
+const PAGE = { kind: 'list', from: '', to: '', reverse: false, limit: 1_000, timeoutMs: 5_000 } as const;
+
+test('concurrent key listings beyond the memory limit are rejected immediately', (t) => {
+  const cluster = new TestCluster();
+  cluster.written('n1', cluster.key('n1'), 'value');
+  const { node } = cluster.of('n1');
+  const replies: Reply[] = [];
+  const ask = (connection: string): void => {
+    node.execute(PAGE, (reply) => replies.push(reply), { client: '', connection });
+  };
+  for (let i = 0; i < 4_096; i += 1) ask('greedy');
+  const refused = replies.length;
+  t.true(refused > 3_800, `${4_096 - refused} pages of up to 1 MiB at once`);
+  t.true(replies.every((reply) => reply.kind === 'error' && reply.error.code === 'OVERLOADED' && reply.error.definite));
+  ask('modest');
+  t.is(replies.length, refused, 'another connection is admitted');
+  cluster.timeline.advance(100);
+  t.is(replies.length, 4_097);
+  t.true(replies.slice(refused).every((reply) => reply.kind === 'keys' && reply.keys.length === 1));
+  t.is(node.stats().inFlightBytes, 0);
+});
+
+test('reads of large values count towards the memory limit', (t) => {
+  const cluster = new TestCluster();
+  const key = cluster.key('n1');
+  cluster.written('n1', key, 'x'.repeat(1024 * 1024 - 10));
+  const { node } = cluster.of('n1');
+  const replies: Reply[] = [];
+  const read = { kind: 'get', key, level: 'QUORUM', allowStale: false, timeoutMs: 500 } as const;
+  for (let i = 0; i < 1_000; i += 1) {
+    node.execute(read, (reply) => replies.push(reply), { client: '', connection: 'greedy' });
+  }
+  const refused = replies.length;
+  t.true(replies.every((reply) => reply.kind === 'error' && reply.error.code === 'OVERLOADED'));
+  t.true(refused > 700 && refused < 900, `${refused} refused`);
+  cluster.timeline.advance(1_000);
+  t.is(replies.length, 1_000);
+  t.is(node.stats().inFlightBytes, 0);
+});
+
+test('conflict ledger listings count towards the memory limit', (t) => {
+  const cluster = new TestCluster();
+  const { node } = cluster.of('n1');
+  let [refused, listed] = [0, 0];
+  for (let i = 0; i < 1_000; i += 1) {
+    node.conflicts('', 1_000, (error) => (error === null ? (listed += 1) : (refused += 1)));
+  }
+  t.true(refused > 700);
+  cluster.timeline.advance(100);
+  t.is(refused + listed, 1_000);
+  t.is(node.stats().inFlightBytes, 0);
+});
