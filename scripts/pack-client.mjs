@@ -68,7 +68,7 @@ function manifest() {
   };
 }
 
-/** Writes docs/sdk.md as the README, and beside it the pages in its list of links. Links to other pages become text.
+/** Writes docs/sdk/client.md as the README, and beside it the pages in its list of links. Links to other pages become text.
  * @param {string} stage
  */
 function writeDocs(stage) {

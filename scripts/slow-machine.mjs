@@ -1,6 +1,6 @@
 /**
  * Makes every Node process that preloads this file run as on a slow machine, to find tests that depend on speed. The
- * process only sleeps, so such a run needs no more CPU time than a normal one. docs/testing.md describes the variables.
+ * process only sleeps, so such a run needs no more CPU time than a normal one. docs/internals/testing.md describes the variables.
  */
 import { isMainThread } from 'node:worker_threads';
 

@@ -43,7 +43,8 @@ function only(sources: Sources, matches: (path: string) => boolean): Sources {
 }
 
 test('the architecture checks read the real source files', (t) => {
-  for (const path of ['src/core/placement/ring.ts', 'test/architecture.extended.test.ts']) t.true(everything.has(path), path);
+  for (const path of ['src/core/placement/ring.ts', 'test/architecture.extended.test.ts'])
+    t.true(everything.has(path), path);
 });
 
 test('files import only what their layer allows', (t) => {

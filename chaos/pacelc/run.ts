@@ -26,7 +26,7 @@ network, with 20 ms between nodes, and on both sides of a partition. Checks the 
   --policy    measure only this policy; repeatable
   --engine    cassandra: also measure Cassandra, under the policies that both stores support
   --out       directory for pacelc.html, .md, .svg and .json (pacelc-cassandra.* with --engine cassandra)
-  --docs      also update docs/pacelc.md and its chart and JSON file
+  --docs      also update docs/experiments/pacelc.md and its chart and JSON file
   --json      print JSON instead of a table
 
 Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 usage error, 3 undecided.`;

@@ -1,4 +1,4 @@
-# A pod for running commands as the user root. Delete it when you are done: docs/deployment.md has the commands.
+# A pod for running commands as the user root. Delete it when you are done: docs/operations/deployment.md has the commands.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,4 +1,4 @@
-# Three nodes as a StatefulSet. Their files come from a secret: docs/deployment.md has the commands that make it.
+# Three nodes as a StatefulSet. Their files come from a secret: docs/operations/deployment.md has the commands that make it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -187,7 +187,7 @@ export class Client extends TransactionCalls {
   }
 
   /**
-   * Like {@link scan}, but yields only the keys. Values are not transferred; docs/scans.md lists the exceptions.
+   * Like {@link scan}, but yields only the keys. Values are not transferred; docs/sdk/scans.md lists the exceptions.
    *
    * @example
    * for await (const key of client.scanKeys({ prefix: 'user/' })) console.log(key);

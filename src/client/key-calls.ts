@@ -90,7 +90,7 @@ export abstract class KeyCalls {
 
   /**
    * Stores a value of up to 1 MiB: a Uint8Array as raw bytes, anything else as MessagePack. Map, Set, Date, bigint,
-   * typed arrays and undefined fields are preserved; docs/values.md has the full rules. The value does not expire
+   * typed arrays and undefined fields are preserved; docs/sdk/values.md has the full rules. The value does not expire
    * unless `ttlMs` is set. `level` and `timeoutMs` default to the client's settings.
    *
    * @throws INVALID_ARGUMENT for an invalid key, value or option. Nothing is sent.

@@ -41,7 +41,7 @@ export class InvariantViolation extends Error {
     super(
       `The invariant ${invariant} was violated, which means a bug in Fulcrum or faulty hardware. The change was ` +
         'neither stored nor acknowledged. Keep node.log for a bug report, and start the node again. If it stops ' +
-        'again, see "Invariant violation" in docs/recovery.md.',
+        'again, see "Invariant violation" in docs/operations/recovery.md.',
     );
   }
 }

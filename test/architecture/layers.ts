@@ -34,7 +34,7 @@ const wire = [
 const terminal = ['commander', 'cli-progress', 'cli-table3'];
 const dataSources = ['csv-parse', '@streamparser', '@redis'];
 
-/** The layers of docs/architecture.md. chaos/, bench/ and test/ may import anything. */
+/** The layers of docs/internals/architecture.md. chaos/, bench/ and test/ may import anything. */
 const layers: Readonly<Record<string, Layer>> = {
   'src/core': { layers: [], builtins: false },
   'src/ports': { layers: ['src/core'], builtins: false },

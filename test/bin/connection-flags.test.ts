@@ -7,7 +7,7 @@ const NODES = '--nodes <addresses>';
 const TLS = ['--tls-ca <file>', '--tls-cert <file>', '--tls-key <file>', '--tls-name <name>'];
 const ALL = [CLUSTER, NODES, ...TLS];
 
-/** The exceptions of docs/command.md. Any other command must have all connection flags. */
+/** The exceptions of docs/interfaces/command.md. Any other command must have all connection flags. */
 const EXCEPTIONS: readonly (readonly [commands: RegExp, flags: readonly string[]])[] = [
   [/^(tour|init|node|cassandra|check|salvage|completion|version|chaos (run|scenarios|sdk))\b/, []],
   [/^(up|down|stop|kill|restart|restore|certs|chaos)\b/, [CLUSTER]],

@@ -2,7 +2,14 @@
 import type { ProcessId } from '../../src/core/register/ballot.js';
 import type { ErrorDetails } from '../../src/core/errors.js';
 import type { Policy } from '../../src/core/policy.js';
-import type { ErrorReply, MutateReply, MutateRequest, Reply, Request, ValueReply } from '../../src/core/requests/request.js';
+import type {
+  ErrorReply,
+  MutateReply,
+  MutateRequest,
+  Reply,
+  Request,
+  ValueReply,
+} from '../../src/core/requests/request.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../src/ports/pipe.js';
 import type { ReceiptShape } from '../../src/core/receipt.js';
 import { RECEIPT } from '../core/receipts.js';

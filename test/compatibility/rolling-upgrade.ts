@@ -28,7 +28,7 @@ const IDS = ['n1', 'n2', 'n3'];
 const READY_TIMEOUT_MS = 120_000;
 const LOG_TAIL_LENGTH = 2_000;
 
-/** Node processes of mixed releases, managed as docs/upgrade.md describes. */
+/** Node processes of mixed releases, managed as docs/operations/upgrade.md describes. */
 class MixedCluster implements AsyncDisposable {
   readonly #nodes = new Map<string, ChildProcessWithoutNullStreams>();
   #logTail = '';
@@ -67,7 +67,7 @@ function progress(text: string): void {
   process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${text}\n`);
 }
 
-/** The scans of the 0.1.0 SDK do not wait for a reconnect, so docs/upgrade.md tells the operator to wait. */
+/** The scans of the 0.1.0 SDK do not wait for a reconnect, so docs/operations/upgrade.md tells the operator to wait. */
 async function waitForReconnect(client: Client): Promise<void> {
   if (!(await waitUntil(() => client.metrics().nodes.every(({ connected }) => connected), READY_TIMEOUT_MS)))
     throw new Error('The SDK did not reconnect to every node.');

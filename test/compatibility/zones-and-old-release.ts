@@ -37,7 +37,7 @@ export async function checkOldReleaseWithZones(old: Release, progress: (text: st
   assert.match(String(watchError), UPGRADE);
 
   progress('starting an old node on a folder with zones');
-  // The rollback step of docs/upgrade.md. Without it, the old node would stop at the store format, before the zones.
+  // The rollback step of docs/operations/upgrade.md. Without it, the old node would stop at the store format, before the zones.
   await cluster.kill('n3');
   process.env['FULCRUM_WIRE_VERSION'] = '10';
   await cluster.restart('n3').finally(() => delete process.env['FULCRUM_WIRE_VERSION']);

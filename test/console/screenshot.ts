@@ -1,11 +1,11 @@
-/** `npm run screenshot`: regenerates docs/console.png, showing three zones after one of them was isolated. */
+/** `npm run screenshot`: regenerates docs/experiments/console.png, showing three zones after one of them was isolated. */
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { launchBrowser } from './browser.js';
 import { startChaosConsole } from './chaos-console.js';
 
-const TARGET = fileURLToPath(new URL('../../../docs/console.png', import.meta.url));
+const TARGET = fileURLToPath(new URL('../../../docs/experiments/console.png', import.meta.url));
 const VIEWPORT = { width: 1400, height: 900 };
 /** Durations of the phases, which together fill the charts. The last one outlasts the nodes' sampling window. */
 const HEALTHY_MS = 45_000;

@@ -8,8 +8,8 @@ import { parseClusterFile } from '../../src/adapters/cluster-file/cluster-json.j
 import { FulcrumError } from '../../src/core/errors.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
-const PAGE = read('docs/cluster-file.md');
-/** The minimal and the complete example in docs/cluster-file.md. */
+const PAGE = read('docs/operations/cluster-file.md');
+/** The minimal and the complete example in docs/operations/cluster-file.md. */
 const [MINIMAL, FULL] = [...PAGE.matchAll(/```json\n(.*?)```/gs)].map(([, text]) => text!) as [string, string];
 
 /** Returns the validation errors of a cluster file's text or, if it has none, its warnings. */
@@ -116,7 +116,7 @@ test('an independent validator and the parser agree on every file', (t) => {
   t.true(counts.taken > 50 && counts.refused > 500, JSON.stringify(counts));
 });
 
-test('docs/cluster-file.md has every field in its tables and its example', (t) => {
+test('docs/operations/cluster-file.md has every field in its tables and its example', (t) => {
   const { properties, required } = CLUSTER_SCHEMA;
   const fields = [...Object.keys(properties!), ...Object.keys(properties!['nodes']!.items!.properties!)];
   const full = JSON.parse(FULL) as { readonly nodes: readonly object[] };

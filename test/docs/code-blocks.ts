@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 export const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));
 
 export interface CodeBlock {
-  /** The page and first line of the block, such as `docs/sdk.md:3`. */
+  /** The page and first line of the block, such as `docs/sdk/client.md:3`. */
   readonly location: string;
   /** The code fence's language, such as `ts` or `sh`. Empty for a terminal transcript. */
   readonly language: string;
@@ -22,7 +22,9 @@ export interface Page {
 }
 
 export function pages(): Page[] {
-  const names = readdirSync(join(CHECKOUT, 'docs')).filter((file) => file.endsWith('.md'));
+  const names = readdirSync(join(CHECKOUT, 'docs'), { recursive: true, encoding: 'utf8' }).filter((file) =>
+    file.endsWith('.md'),
+  );
   return ['README.md', 'CONTRIBUTING.md', ...names.map((name) => `docs/${name}`)].map((name) => ({
     name,
     content: readFileSync(join(CHECKOUT, name), 'utf8'),

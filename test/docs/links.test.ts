@@ -82,7 +82,7 @@ test('every document cited in a page, comment or proto is in the repository', (t
 });
 
 test('the citation check reports missing documents, missing headings and paths outside the repository', (t) => {
-  for (const cited of ['MISSING.md', 'docs/testing.md#missing', '../../README.md']) {
+  for (const cited of ['MISSING.md', 'docs/internals/testing.md#missing', '../../README.md']) {
     const samples = {
       'src/a.ts': `/**\n * See ${cited}.\n */`,
       'proto/a.proto': `string key = 1; // ${cited} rule 2`,
@@ -98,7 +98,7 @@ test('the citation check reports missing documents, missing headings and paths o
 });
 
 test('the citation check accepts existing documents, URLs and file names in code', (t) => {
-  const text = `write('result.md'); // docs/testing.md, https://example.com/other.md`;
+  const text = `write('result.md'); // docs/internals/testing.md, https://example.com/other.md`;
   t.deepEqual(
     brokenCitations('src/a.ts', () => text),
     [],

@@ -1,4 +1,4 @@
-/** Checks the command tables in docs/redis.md against the Redis endpoint. */
+/** Checks the command tables in docs/interfaces/redis.md against the Redis endpoint. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -6,8 +6,8 @@ import { UNSUPPORTED_GROUPS } from '../../src/edge/redis/commands/unsupported.js
 import { REDIS_COMMANDS } from '../../src/edge/redis/commands/command-table.js';
 import { CHECKOUT } from './code-blocks.js';
 
-test('docs/redis.md lists each Redis command correctly as supported or unsupported', (t) => {
-  const page = readFileSync(join(CHECKOUT, 'docs', 'redis.md'), 'utf8');
+test('docs/interfaces/redis.md lists each Redis command correctly as supported or unsupported', (t) => {
+  const page = readFileSync(join(CHECKOUT, 'docs', 'interfaces', 'redis.md'), 'utf8');
   const [here = '', absent = ''] = page.slice(page.indexOf('## Supported commands')).split('## Unsupported commands');
   const namesIn = (text: string): Set<string> =>
     new Set([...text.matchAll(/`([A-Z_]+)(?: [a-z ]+)?`/g)].map(([, name = '']) => name));

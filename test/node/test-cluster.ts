@@ -4,7 +4,14 @@ import type { ErrorDetails } from '../../src/core/errors.js';
 import type { Level } from '../../src/core/level.js';
 import type { Form, Operation } from '../../src/core/register/operation.js';
 import { defaultLevel, formOf, type Policy } from '../../src/core/policy.js';
-import type { GetRequest, MutateReply, MutateRequest, Reply, Request, ValueReply } from '../../src/core/requests/request.js';
+import type {
+  GetRequest,
+  MutateReply,
+  MutateRequest,
+  Reply,
+  Request,
+  ValueReply,
+} from '../../src/core/requests/request.js';
 import { Ring } from '../../src/core/placement/ring.js';
 import { metadataCodec } from '../../src/adapters/disk/metadata-codec.js';
 import { recordCodec } from '../../src/adapters/disk/record-codec.js';

@@ -108,7 +108,7 @@ function detailsOf(driverError: DriverError, why: string, asked: StatementInfo):
     case UNAUTHORIZED:
       return never(
         'PERMISSION_DENIED',
-        `Cassandra denied access: ${why}. docs/cassandra.md lists the required permissions`,
+        `Cassandra denied access: ${why}. docs/interfaces/cassandra.md lists the required permissions`,
       );
     case OVERLOADED:
       return asked.changes ? unknownOutcome(why) : notDone('OVERLOADED', `Cassandra is overloaded: ${why}`);

@@ -70,7 +70,7 @@ export function explainTombstones(error: unknown): unknown {
   return permanentRefusal(
     'UNAVAILABLE',
     'Cassandra failed to read the key index, most likely because an earlier sweep left more tombstones than its tombstone_failure_threshold. ' +
-      'No value is lost, but retrying does not help. Run "fulcrum cassandra migrate" to replace the index, or see docs/cassandra-index.md',
+      'No value is lost, but retrying does not help. Run "fulcrum cassandra migrate" to replace the index, or see docs/interfaces/cassandra.md',
     error,
   );
 }

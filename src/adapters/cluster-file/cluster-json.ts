@@ -46,6 +46,7 @@ const PROBLEMS_MAX = 10;
 function refusal(source: string, lines: readonly string[], cause?: unknown): FulcrumError {
   const more = lines.length > PROBLEMS_MAX ? [`and ${lines.length - PROBLEMS_MAX} more`] : [];
   const list = [...lines.slice(0, PROBLEMS_MAX), ...more].map((line) => `\n  ${line}`).join('');
-  const advice = '"npx fulcrum init HOST HOST HOST" writes such a file, and docs/cluster-file.md describes it.';
+  const advice =
+    '"npx fulcrum init HOST HOST HOST" writes such a file, and docs/operations/cluster-file.md describes it.';
   return invalidArgument(`${source} is not a usable cluster file:${list}\n${advice}`, cause);
 }

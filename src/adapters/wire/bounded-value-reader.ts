@@ -1,5 +1,5 @@
 /**
- * Reads the stored value format (docs/values.md) with time and memory proportional to the input. msgpackr has no such
+ * Reads the stored value format (docs/sdk/values.md) with time and memory proportional to the input. msgpackr has no such
  * bound: it compiles code for records, parses regular expressions, captures stacks and converts any value to a string.
  */
 import { Unpackr } from 'msgpackr';

@@ -3,7 +3,13 @@ import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
 import { transferBytes } from '../../core/register/replica-catch-up.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
-import { isRangeRequest, type ListReply, type PageReply, type Reply, type Request } from '../../core/requests/request.js';
+import {
+  isRangeRequest,
+  type ListReply,
+  type PageReply,
+  type Reply,
+  type Request,
+} from '../../core/requests/request.js';
 import { rowsBytes } from '../../core/scan/range-rows.js';
 import { payloadBytes } from '../../core/register/operation.js';
 

@@ -224,7 +224,7 @@ export function readWireVersion(reader: FrameReader): number {
   const version = reader.uint(0xffff);
   if (version >= WIRE_VERSION_MIN && version <= WIRE_VERSION_MAX) return version;
   throw new CodecError(
-    `the other side uses wire version ${version}, but this side supports ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}: upgrade the older side (see docs/upgrade.md)`,
+    `the other side uses wire version ${version}, but this side supports ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}: upgrade the older side (see docs/operations/upgrade.md)`,
   );
 }
 

@@ -16,7 +16,7 @@ export interface CodecOption {
   readonly [VALUE_CODEC]?: MsgpackValueCodec;
 }
 
-/** Stores bytes unchanged and every other value as MessagePack with msgpackr's extensions (docs/values.md). */
+/** Stores bytes unchanged and every other value as MessagePack with msgpackr's extensions (docs/sdk/values.md). */
 export class MsgpackValueCodec implements ValueCodec {
   readonly #packr = new Packr({
     moreTypes: true,

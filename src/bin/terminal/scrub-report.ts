@@ -7,7 +7,7 @@ import { shownKey } from './terminal-text.js';
 import { textTable } from './text-table.js';
 
 const UNREPAIRED_ADVICE =
-  'Start all other replicas. If they have no copy either, see "Damaged records" in docs/recovery.md.';
+  'Start all other replicas. If they have no copy either, see "Damaged records" in docs/operations/recovery.md.';
 /** The share of a scrub that the check of the files is assumed to take. */
 const FILES_SHARE = 0.1;
 

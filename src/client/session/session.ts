@@ -44,7 +44,7 @@ const SESSION_KEYS_MAX = 10_000;
  *
  * Writes are ordered after the states that the session has seen, which can cost an extra round trip. The guarantees do
  * not cover concurrent calls, failed writes, writes with an unknown outcome, or writes with `receipt.superseded`. See
- * docs/sessions.md.
+ * docs/sdk/reads.md.
  */
 export class Session {
   readonly #deps: SessionDeps;

@@ -1,4 +1,4 @@
-/** Validates and sends a client's transactions (docs/transactions.md). */
+/** Validates and sends a client's transactions (docs/sdk/transactions.md). */
 import { FulcrumError } from '../../core/errors.js';
 import { withoutNestedClaim } from '../../core/requests/nested-failure.js';
 import { checkOptions } from '../../core/options/option-names.js';

@@ -1,4 +1,4 @@
-/** What a node reports about damaged records and its scrub (docs/recovery.md). */
+/** What a node reports about damaged records and its scrub (docs/operations/recovery.md). */
 
 /** Counts of records since startup. */
 export interface DamageStats {
@@ -24,7 +24,7 @@ export interface ScrubStats {
 
 export const FULL_RECOVERY_ADVICE =
   'Restart this node while all others are ready; it then copies its data from them. With fewer than three replicas, ' +
-  'or several such nodes, take a backup first and see docs/recovery.md.';
+  'or several such nodes, take a backup first and see docs/operations/recovery.md.';
 
 export interface ScrubCounts {
   /** The files checked so far. They come before the records. */

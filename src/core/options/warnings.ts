@@ -1,4 +1,4 @@
-/** The SDK's warnings about input that it accepts but does not use in full (docs/sdk.md). */
+/** The SDK's warnings about input that it accepts but does not use in full (docs/sdk/client.md). */
 export type WarningCode =
   | 'FULCRUM_IGNORED_OPTION'
   | 'FULCRUM_IGNORED_ENTRY_FIELD'

@@ -1,4 +1,4 @@
-/** Advisory reservations, with which clients take turns at updating a contended key (docs/updates.md). */
+/** Advisory reservations, with which clients take turns at updating a contended key (docs/sdk/writes.md). */
 
 /** How long a reservation lasts, from the start of its holder's read. */
 export const RESERVATION_MS = 1_500;

@@ -1,4 +1,4 @@
-/** Limits the V8 operations whose cost is not proportional to the size of a user's value (docs/values.md). */
+/** Limits the V8 operations whose cost is not proportional to the size of a user's value (docs/sdk/values.md). */
 import { invalidArgument } from '../errors.js';
 
 /** The clocks of Node's `process`: uptime in seconds, and CPU time in microseconds. */

@@ -15,7 +15,12 @@ import {
 } from '../../core/requests/request.js';
 import type { Access, Identity } from '../../ports/access.js';
 import type { Caller, Kv } from '../../ports/kv.js';
-import { findInKeyUses, needsAnyWriteRight, REQUIRED_RIGHTS, type KeyRight } from '../../core/access/required-rights.js';
+import {
+  findInKeyUses,
+  needsAnyWriteRight,
+  REQUIRED_RIGHTS,
+  type KeyRight,
+} from '../../core/access/required-rights.js';
 
 /** The grants and key prefix that authorized the last request. */
 interface Passed {

@@ -1,4 +1,4 @@
-/** Every type of docs/values.md keeps its class, at any depth and on every read path. */
+/** Every type of docs/sdk/values.md keeps its class, at any depth and on every read path. */
 import { deepStrictEqual } from 'node:assert';
 import test from 'ava';
 import type { Client } from '../../../src/index.js';

@@ -1,4 +1,4 @@
-/** Runs nginx as a gRPC proxy on loopback, with the settings that docs/proxies.md recommends. */
+/** Runs nginx as a gRPC proxy on loopback, with the settings that docs/operations/deployment.md recommends. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -24,7 +24,7 @@ export interface Nginx {
 export async function startNginx(t: ExecutionContext, upstreams: readonly string[], block?: string): Promise<Nginx> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-nginx-'));
   const addresses = (await randomFreePorts(upstreams.length)).map((port) => `127.0.0.1:${port}`);
-  const server = block ?? (await documentedBlock('proxies.md', 'nginx'));
+  const server = block ?? (await documentedBlock('operations/deployment.md', 'nginx'));
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);
   const servers = upstreams.map((upstream, at) =>
     withAddresses(server, { 8401: addresses[at]!, '10.0.0.1:7401': upstream }),

@@ -1,4 +1,4 @@
-/** The gateway's links behind nginx, configured as in docs/gateway.md. */
+/** The gateway's links behind nginx, configured as in docs/interfaces/gateway.md. */
 import test, { type ExecutionContext } from 'ava';
 import { NGINX } from '../connections/nginx.js';
 import { AWKWARD_KEYS, documentedBlock, withAddresses } from '../documented-proxies.js';
@@ -20,7 +20,9 @@ test.before(async () => {
 
 /** Puts the gateway behind the documented block, and returns the URL of the sub-path. */
 async function proxied(t: ExecutionContext): Promise<string> {
-  const block = withAddresses(await documentedBlock('gateway.md', 'nginx'), { 'http://127.0.0.1:7700': gateway });
+  const block = withAddresses(await documentedBlock('interfaces/gateway.md', 'nginx'), {
+    'http://127.0.0.1:7700': gateway,
+  });
   return `${await startHttpProxy(t, gateway, block)}/store/`;
 }
 

@@ -25,7 +25,7 @@ async function configOf(mode: Balancing, port: number, { nodes }: LocalCluster):
   const addresses: Record<string, string> = { '*:7400': `127.0.0.1:${port}` };
   for (const [at, { address, http }] of nodes.entries())
     addresses[`10.0.0.${at + 1}:7401 check port 7501`] = `${address} check port ${http.split(':')[1]}`;
-  return withAddresses(await documentedBlock('proxies.md', 'haproxy', `mode ${mode}`), addresses);
+  return withAddresses(await documentedBlock('operations/deployment.md', 'haproxy', `mode ${mode}`), addresses);
 }
 
 /** Starts HAProxy and resolves once it accepts connections. */

@@ -1,4 +1,4 @@
-/** The procedures of docs/recovery.md for damage to the last copy, with real nodes. */
+/** The procedures of docs/operations/recovery.md for damage to the last copy, with real nodes. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';

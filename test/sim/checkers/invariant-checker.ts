@@ -23,7 +23,13 @@ import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/regi
 import type { MembershipConfig } from '../../../src/core/members/membership-config.js';
 import { MEMBERSHIP_KEY } from '../../../src/core/placement/ring.js';
 import type { PolicyState } from '../../../src/core/policy.js';
-import { isRangeRequest, isTransaction, type PageReply, type Reply, type Request } from '../../../src/core/requests/request.js';
+import {
+  isRangeRequest,
+  isTransaction,
+  type PageReply,
+  type Reply,
+  type Request,
+} from '../../../src/core/requests/request.js';
 import { sameState, type State } from '../../../src/core/register/state.js';
 import type { Version } from '../../../src/core/register/version.js';
 import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';

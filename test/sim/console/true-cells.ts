@@ -1,4 +1,4 @@
-/** The cells of the level table, by the definitions in docs/console.md. Only number formats come from the console. */
+/** The cells of the level table, by the definitions in docs/experiments/console.md. Only number formats come from the console. */
 import type { Percentiles } from '../../../src/console/api.js';
 import type { Figure } from '../../../src/console/figure-types.js';
 import { milliseconds, percent, plural } from '../../../src/console/page/format.js';

@@ -1,4 +1,4 @@
-/** Derives from the ledger what sampling must find, by the definitions in docs/monitoring.md. */
+/** Derives from the ledger what sampling must find, by the definitions in docs/operations/monitoring.md. */
 import { perLevel, type Level } from '../../../src/core/level.js';
 import type { Ring } from '../../../src/core/placement/ring.js';
 import { versionName, type Attempt, type Ledger } from './ledger.js';

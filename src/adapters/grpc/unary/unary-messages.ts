@@ -15,7 +15,13 @@ import {
 } from '../../../core/register/operation.js';
 import { formatOperationId, parseOperationId, type OperationIdentity } from '../../../core/register/operation-id.js';
 import { mayDiverge, type Guarantee, type ReceiptShape } from '../../../core/receipt.js';
-import { isFound, type ListReply, type MutateReply, type Request, type ValueReply } from '../../../core/requests/request.js';
+import {
+  isFound,
+  type ListReply,
+  type MutateReply,
+  type Request,
+  type ValueReply,
+} from '../../../core/requests/request.js';
 import { formatVersion, parseVersion, type Version } from '../../../core/register/version.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { jsonFromStored, storedFromJson } from './unary-json.js';

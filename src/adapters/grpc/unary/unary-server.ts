@@ -4,7 +4,13 @@ import type { Ballot } from '../../../core/register/ballot.js';
 import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { defaultLevel, formOf, type Policy } from '../../../core/policy.js';
-import { requestProblem, type PageReply, type Reply, type Request, type ValueReply } from '../../../core/requests/request.js';
+import {
+  requestProblem,
+  type PageReply,
+  type Reply,
+  type Request,
+  type ValueReply,
+} from '../../../core/requests/request.js';
 import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import type { KeyUse } from '../../../core/access/required-rights.js';
 import type { Identity } from '../../../ports/access.js';
