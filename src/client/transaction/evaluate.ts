@@ -1,6 +1,6 @@
 /** Runs a transaction's function once, and collects the checks and writes to commit. */
 import type { TransactionItem } from '../../core/register/transaction.js';
-import type { TransactionBuffer } from './transaction-buffer.js';
+import type { ReadWriteSet } from './read-write-set.js';
 import { Transaction } from './transaction.js';
 
 export interface Evaluated {
@@ -11,7 +11,7 @@ export interface Evaluated {
 }
 
 /** Rejects only if a read failed. */
-export async function evaluate(run: (tx: Transaction) => unknown, buffer: TransactionBuffer): Promise<Evaluated> {
+export async function evaluate(run: (tx: Transaction) => unknown, buffer: ReadWriteSet): Promise<Evaluated> {
   let outcome: Evaluated['outcome'];
   try {
     outcome = { value: await run(new Transaction(buffer)) };

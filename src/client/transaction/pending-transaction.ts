@@ -9,16 +9,16 @@ import { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DEADLINE_GRACE_MS, IMMEDIATE_RETRIES } 
 import { contendedReserveMs, uncontendedReserveMs } from './commit-time.js';
 import { evaluate, type Evaluated } from './evaluate.js';
 import { ReservedReads, type ReadContext } from './reserved-reads.js';
-import { TransactionBuffer } from './transaction-buffer.js';
+import { ReadWriteSet } from './read-write-set.js';
 import type { Transaction } from './transaction.js';
-import type { Transactions } from './transactions.js';
+import type { RequestSender } from './request-sender.js';
 
 /** In this many runs, a transaction gives up its place in a queue if the key seems to be only read. */
 const OPTIMISTIC_RUNS = 2;
 
 export interface TransactionContext extends ReadContext {
   readonly codec: ValueCodec;
-  readonly transactions: Transactions;
+  readonly transactions: RequestSender;
 }
 
 /** The arguments of a call, validated and copied when the call is made. */
@@ -45,7 +45,7 @@ export class PendingTransaction {
   #interruption: FulcrumError | undefined;
   #reads: ReservedReads;
   #hasConflicted = false;
-  #buffer: TransactionBuffer | undefined;
+  #buffer: ReadWriteSet | undefined;
 
   constructor(
     private readonly context: TransactionContext,
@@ -111,7 +111,7 @@ export class PendingTransaction {
   }
 
   #evaluate(): Promise<Evaluated> {
-    this.#buffer = new TransactionBuffer(this.context, (key) => this.#reads.read(key));
+    this.#buffer = new ReadWriteSet(this.context, (key) => this.#reads.read(key));
     return evaluate(this.plan.run, this.#buffer).catch((error: unknown) => {
       throw this.#explained(error);
     });

@@ -6,7 +6,7 @@ import { KeyCalls, type KeyCallsDeps } from '../key-calls.js';
 import type { ReadResult } from '../results.js';
 import { AtomicBuffer } from './atomic-buffer.js';
 import { AtomicOperation } from './atomic.js';
-import { Transactions } from './transactions.js';
+import { RequestSender } from './request-sender.js';
 import type {
   SnapshotKeys,
   SnapshotOptions,
@@ -14,18 +14,18 @@ import type {
   TransactionOptions,
   TransactionResolution,
 } from './types.js';
-import { TransactionRunner } from './transaction-runner.js';
+import { FunctionRunner } from './function-runner.js';
 import type { Transaction } from './transaction.js';
 
 export abstract class TransactionCalls extends KeyCalls {
-  protected readonly transactionRunner: TransactionRunner;
-  readonly #transactions: Transactions;
+  protected readonly transactionRunner: FunctionRunner;
+  readonly #transactions: RequestSender;
 
   protected constructor(settings: Settings, engine: Engine, deps: KeyCallsDeps & { readonly stacks?: CallStacks }) {
     super(settings, engine, deps);
-    this.#transactions = new Transactions({ ...deps, engine, dispatch: this.dispatch });
+    this.#transactions = new RequestSender({ ...deps, engine, dispatch: this.dispatch });
     const context = { ...deps, dispatch: this.dispatch, transactions: this.#transactions };
-    this.transactionRunner = new TransactionRunner(settings, context, deps.stacks ?? NO_STACKS);
+    this.transactionRunner = new FunctionRunner(settings, context, deps.stacks ?? NO_STACKS);
   }
 
   /**

@@ -2,7 +2,7 @@
 import { refuse } from '../calls/settings.js';
 import { Collection } from '../collections/collection.js';
 import { readFrom } from '../collections/read-origins.js';
-import type { TransactionBuffer } from './transaction-buffer.js';
+import type { ReadWriteSet } from './read-write-set.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
 
 /** A collection's keys within a transaction. Keys have no prefix, and the collection's schema validates the values. */
@@ -20,10 +20,10 @@ export interface TransactionView<Input = unknown, Output = Input> extends Transa
 
 /** One attempt of `client.transaction`. Use it only until the function returns. */
 export class Transaction {
-  readonly #buffer: TransactionBuffer;
+  readonly #buffer: ReadWriteSet;
 
   /** Internal: use `client.transaction()`. */
-  constructor(buffer: TransactionBuffer) {
+  constructor(buffer: ReadWriteSet) {
     this.#buffer = buffer;
   }
 

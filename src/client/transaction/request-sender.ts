@@ -20,23 +20,23 @@ import { checkKey, refuse, signalOf } from '../calls/settings.js';
 import { checkName } from '../calls/writes.js';
 import { isHealthy } from '../nodes/node-health.js';
 import { toGetResult, toReceipt, type GetResult } from '../results.js';
-import { TransactionCall } from './transaction-call.js';
+import { SlotCall } from './slot-call.js';
 import type { CommitOptions, CommitResult, SnapshotOptions, TransactionResolution } from './types.js';
 import type { Warn } from '../../core/options/warnings.js';
 
 const ABSENT = { kind: 'value', value: null, encoding: 'bytes', version: NO_VERSION, accepted: NO_BALLOT } as const;
 
-interface TransactionsDeps {
+interface RequestSenderDeps {
   readonly engine: Engine;
   readonly dispatch: Dispatch;
   readonly codec: ValueCodec;
   readonly random: Random;
 }
 
-export class Transactions {
+export class RequestSender {
   readonly #slots: SlotChoice;
 
-  constructor(private readonly deps: TransactionsDeps) {
+  constructor(private readonly deps: RequestSenderDeps) {
     const { engine, random } = deps;
     const isReachable = (node: string): boolean =>
       engine.nodes.members.some(({ id, pipe }) => id === node && pipe !== undefined && isHealthy(pipe, engine.now()));
@@ -132,7 +132,7 @@ export class Transactions {
     return new Promise((resolve, reject) => {
       const [deadlineMs, signal, waiter] = [dispatch.deadline(options), signalOf(options), { resolve, reject }];
       const tapped = dispatch.tap?.transaction?.(request, waiter) ?? waiter;
-      engine.start(new TransactionCall(request, deadlineMs, tapped), signal);
+      engine.start(new SlotCall(request, deadlineMs, tapped), signal);
     });
   }
 }

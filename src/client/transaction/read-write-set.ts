@@ -27,7 +27,7 @@ interface BufferedKey {
   write?: ItemWrite;
 }
 
-export class TransactionBuffer {
+export class ReadWriteSet {
   readonly #keys = new Map<string, BufferedKey>();
   /** One promise per call of `get`, which resolves when the call ends. */
   readonly #gets: Promise<void>[] = [];

@@ -13,7 +13,7 @@ import { TRANSACTION, type TransactionOptions } from './types.js';
 
 const UNSENT = { title: 'transaction', mutates: true, isNamed: false, unresolved: 0 };
 
-export class TransactionRunner {
+export class FunctionRunner {
   readonly #context: TransactionContext;
   readonly #directWrites: DirectWrites;
   readonly #results = new Set<Promise<unknown>>();

@@ -16,7 +16,7 @@ import { newestTimeOf } from '../calls/calls.js';
 import { CONTENDED_RESERVE_MS, nodeTimeMs } from './commit-time.js';
 
 /** Sends a commit, a snapshot or a look-up to a replica of its slot. */
-export class TransactionCall extends Call {
+export class SlotCall extends Call {
   readonly mutates: boolean;
   readonly operation: string;
   readonly level = 'QUORUM';
