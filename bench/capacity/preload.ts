@@ -76,7 +76,7 @@ function recordOfPut(value: Uint8Array, index: number, time: Micros): ReplicaRec
   const accepted = { time, node, incarnation, sub: 0 };
   const version = { time, incarnation, sub: 0, index: 0 };
   const [opTime, fingerprint] = [time - MICROS_PER_PUT, hashBytes(value)];
-  const put = { opTime, opIncarnation: CLIENT, fingerprint, applied: true, existed: false, weak: false, version };
+  const put = { opTime, opIncarnation: CLIENT, fingerprint, applied: true, existed: false, afterLww: false, version };
   const state = new State({
     version,
     value,
@@ -84,7 +84,7 @@ function recordOfPut(value: Uint8Array, index: number, time: Micros): ReplicaRec
     expiresAt: 0,
     owner,
     blind: false,
-    weak: false,
+    lww: false,
     window: OpWindow.EMPTY.append(put, 1, 0).window,
     windowFloor: 0,
   });

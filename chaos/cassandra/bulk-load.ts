@@ -74,11 +74,7 @@ export async function loadKeys(
 /** Returns the parameters of WRITE, without the key. */
 function cellsAt(time: number): Record<Exclude<KeyState, 'gone'>, unknown[]> {
   const cellsOf = (mutation: Mutation): unknown[] => {
-    const operation = makeOperation(
-      { time, node: 'client', incarnation: '0000000000000001', sub: 0 },
-      'latency',
-      mutation,
-    );
+    const operation = makeOperation({ time, node: 'client', incarnation: '0000000000000001', sub: 0 }, 'lww', mutation);
     const state = lwwState(operation);
     return [secondsToKeep(state, time), BigInt(time), stateCell(state), revisionOf(operation)];
   };

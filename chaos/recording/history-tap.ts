@@ -14,10 +14,10 @@ const codec = new MsgpackValueCodec();
 export function historyTap(writer: HistoryWriter): CallTap {
   return {
     read: (key, waiter) => recording(writer.begin(key, 'get'), waiter),
-    write(key, { mutation, name }, waiter) {
+    write(key, { mutation, idempotencyKey }, waiter) {
       const condition = mutation.expect ?? undefined;
       const expect = typeof condition === 'object' ? formatVersion(condition) : condition;
-      const options = { expect, opId: name ?? undefined };
+      const options = { expect, opId: idempotencyKey ?? undefined };
       if (mutation.kind !== 'put') return recording(writer.begin(key, 'delete', invokeFieldsOf(options)), waiter);
       const { value, encoding, ttlMs } = mutation;
       const expiry = { ttlMs: ttlMs > 0 ? ttlMs : undefined, keepExpiry: ttlMs === KEEP_EXPIRY };

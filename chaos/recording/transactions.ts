@@ -22,9 +22,9 @@ export function beginTransaction(writer: HistoryWriter, request: TransactionRequ
   return action === 'resolve' ? beginResolve(writer, request) : beginCommit(writer, request);
 }
 
-function beginCommit(writer: HistoryWriter, { transaction, name }: TransactionRequest): TransactionWaiter {
+function beginCommit(writer: HistoryWriter, { transaction, idempotencyKey }: TransactionRequest): TransactionWaiter {
   const { action, items } = transaction;
-  const named = name === null ? {} : { op: name, named: true };
+  const named = idempotencyKey === null ? {} : { op: idempotencyKey, named: true };
   const recorded = items.map(itemOf);
   const begun = writer.begin('', 'commit', {
     items: recorded,
@@ -45,7 +45,7 @@ function beginCommit(writer: HistoryWriter, { transaction, name }: TransactionRe
       const { code, key, operation, incrementFailure } = error;
       if (code === 'CONDITION_FAILED' && key !== undefined)
         begun.failed(error, { failedKey: key, ...(incrementFailure && { outOfBounds: true }) });
-      else begun.failed(error, name === null && operation !== undefined ? { op: operation } : {});
+      else begun.failed(error, idempotencyKey === null && operation !== undefined ? { op: operation } : {});
     },
   };
 }
@@ -68,8 +68,8 @@ function beginSnapshot(writer: HistoryWriter, { transaction }: TransactionReques
   return { resolve, reject: begun.failed };
 }
 
-function beginResolve(writer: HistoryWriter, { name, slot, id }: TransactionRequest): TransactionWaiter {
-  const begun = writer.begin('', 'resolve', { op: name ?? formatTransactionHandle({ slot, id: id! }) });
+function beginResolve(writer: HistoryWriter, { idempotencyKey, slot, id }: TransactionRequest): TransactionWaiter {
+  const begun = writer.begin('', 'resolve', { op: idempotencyKey ?? formatTransactionHandle({ slot, id: id! }) });
   return {
     resolve: (reply) => begun.succeededWith({ applied: true, receipt: receiptOf(reply as MutateReply) }),
     reject(error) {

@@ -60,9 +60,9 @@ export interface AttemptChannel {
   heldUntilMs: number;
   /** Other nodes are preferred until this time, because this one had no quorum. -Infinity after it has recovered. */
   cutOffUntilMs: number;
-  send(attempt: Attempt): void;
+  send(attempt: CallAttempt): void;
   /** Stops tracking the attempt; a late reply is ignored. */
-  forget(attempt: Attempt): void;
+  forget(attempt: CallAttempt): void;
 }
 
 /** Groups of calls with similar latency, used for metrics and hedge delays. */
@@ -104,7 +104,7 @@ export abstract class Call extends ListEntry {
   tries = 0;
   /** The number of attempts that were sent and not definitely refused. Each may have been applied, or may still be. */
   unresolved = 0;
-  last: Attempt | null = null;
+  last: CallAttempt | null = null;
   /** Whether a node has counted an error of this call since the last attempt was sent. */
   hasCountedError = false;
   /** How far a slow transfer may extend the deadline. 0 if the deadline is fixed. */
@@ -158,8 +158,8 @@ export abstract class Call extends ListEntry {
     this.classIndex = CALL_CLASSES.indexOf(callClass);
   }
 
-  /** Whether the call has an idempotency key (`opId`). */
-  get isNamed(): boolean {
+  /** Whether the caller may repeat the call after an unknown outcome, as with an idempotency key. */
+  get isSafeToRepeat(): boolean {
     return false;
   }
 
@@ -253,7 +253,7 @@ export abstract class Call extends ListEntry {
 /**
  * One request of a call to one node. It is tracked until the call ends, so a late reply can still complete the call.
  */
-export class Attempt implements PipeRequest {
+export class CallAttempt implements PipeRequest {
   /** The request ID, assigned by the connection. */
   id = 0;
   /** When the attempt was sent, on the monotonic clock; 0 while it is queued. */
@@ -271,12 +271,12 @@ export class Attempt implements PipeRequest {
     public request: Request,
     /** The timeout of this attempt, in milliseconds. */
     public waitLimitMs: number,
-    readonly previous: Attempt | null,
+    readonly previous: CallAttempt | null,
   ) {}
 }
 
 /** Returns whether the attempt is pending: it has not been answered, lost or timed out. */
-export function isPending(attempt: Attempt): boolean {
+export function isPending(attempt: CallAttempt): boolean {
   return attempt.lease !== null;
 }
 
@@ -314,13 +314,13 @@ export function oldestSentMs(call: Call): number {
 /** The callbacks through which a connection reports the progress of attempts. */
 export interface AttemptSink {
   /** Called when the attempt is written to the stream, in a batch of `calls` requests. */
-  sent(attempt: Attempt, calls: number): void;
+  sent(attempt: CallAttempt, calls: number): void;
   /** Called when the attempt is discarded unsent because its call's deadline has passed. */
-  expired(attempt: Attempt): void;
-  replied(attempt: Attempt, reply: Reply): void;
+  expired(attempt: CallAttempt): void;
+  replied(attempt: CallAttempt, reply: Reply): void;
   /**
    * The connection closed before a reply arrived. If `sent` is false, the node never received the attempt. `wasStale`
    * means that the connection may have died earlier, during a long pause of this process.
    */
-  lost(attempt: Attempt, sent: boolean, reason: Error, wasStale: boolean): void;
+  lost(attempt: CallAttempt, sent: boolean, reason: Error, wasStale: boolean): void;
 }

@@ -6,6 +6,7 @@ import type { CallStacks } from '../ports/call-stacks.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
 import type { ChangeTransport } from '../ports/changes.js';
 import type { ValueCodec } from '../ports/value-codec.js';
+import { fromDeprecatedTap, type DeprecatedTap } from './calls/deprecated-tap.js';
 import type { CallTap } from './calls/dispatch.js';
 import type { Settings } from './calls/settings.js';
 import { SESSION, type SessionOptions } from './calls/options.js';
@@ -343,8 +344,8 @@ export class Client extends TransactionCalls {
   }
 
   /** @deprecated Internal. Use `recordHistory` from `fulcrum-kv/chaos` to record calls. */
-  tapped(tap: CallTap): Pick<Client, 'update' | 'lock'> {
-    return this.withTap(tap);
+  tapped(tap: DeprecatedTap): Pick<Client, 'update' | 'lock'> {
+    return this.withTap(fromDeprecatedTap(tap));
   }
 
   /** @deprecated Internal. Always undefined for a client from `connect`. */

@@ -17,7 +17,7 @@ export interface CallSummary {
   readonly title: string;
   readonly mutates: boolean;
   /** Whether the call has an idempotency key, which makes it safe to repeat (docs/protocol.md rule 20). */
-  readonly isNamed: boolean;
+  readonly isSafeToRepeat: boolean;
   /** The number of attempts that may have been applied: they were sent, and no node confirmed rejecting them. */
   readonly unresolved: number;
   /** The call with which the application learns an unknown outcome, if not `resolve`. */
@@ -59,12 +59,12 @@ export function outcomeOf(call: CallSummary, failure: FulcrumError): FulcrumErro
   const why = failure.definite ? `one attempt got no reply, and the last attempt failed (${last})` : last;
   const message =
     `the outcome of the ${call.title} is unknown: ${why}. It may have been applied, or may still be; ` +
-    (call.isNamed
+    (call.isSafeToRepeat
       ? 'send it again with the same opId, which applies it at most once' +
         (call.resolveCall === undefined ? '' : `, or call ${call.resolveCall}`)
       : `call ${call.resolveCall ?? RESOLVE_CALL} before you decide to send it again`);
   return new FulcrumError(
-    { code: 'OUTCOME_UNKNOWN', message, definite: false, missing: failure.missing, retryable: call.isNamed },
+    { code: 'OUTCOME_UNKNOWN', message, definite: false, missing: failure.missing, retryable: call.isSafeToRepeat },
     { cause: failure },
   );
 }
@@ -82,12 +82,12 @@ function asDefinite(failure: FulcrumError): FulcrumError {
  * Adapts a node's OUTCOME_UNKNOWN for the caller. The client's own retries reuse the operation ID and are always safe,
  * but the caller may retry only a write that has an idempotency key.
  */
-function reportedUnknown({ isNamed, resolveCall }: CallSummary, failure: FulcrumError): FulcrumError {
+function reportedUnknown({ isSafeToRepeat, resolveCall }: CallSummary, failure: FulcrumError): FulcrumError {
   const reported = withoutNestedClaim(failure.message);
-  const remedy = `${isNamed ? 'Send it again with the same opId, or call' : 'Call'} ${resolveCall} to find out`;
+  const remedy = `${isSafeToRepeat ? 'Send it again with the same opId, or call' : 'Call'} ${resolveCall} to find out`;
   const message = resolveCall === undefined ? reported : `${reported.replace(NODE_REMEDY, '')}. ${remedy}`;
-  if (failure.retryable === isNamed && message === failure.message) return failure;
-  return new FulcrumError({ ...failure.toJSON(), message, retryable: isNamed }, { cause: failure.cause });
+  if (failure.retryable === isSafeToRepeat && message === failure.message) return failure;
+  return new FulcrumError({ ...failure.toJSON(), message, retryable: isSafeToRepeat }, { cause: failure.cause });
 }
 
 /**

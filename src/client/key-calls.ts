@@ -33,7 +33,7 @@ import type {
   OrPlain,
   ReadResult,
 } from './results.js';
-import { resolveOpId } from './update/idempotent-update.js';
+import { resolveIdempotencyKey } from './update/idempotent-update.js';
 import type { UpdateContext } from './update/key-requests.js';
 import type { Change, UpdateResult } from './update/types.js';
 import { Updater } from './update/updater.js';
@@ -267,7 +267,9 @@ export abstract class KeyCalls {
         lookUp: (what, level) => this.dispatch.lookUp(target, what, level, { signal }, deadlineMs),
         replicas: this.#engine.nodes.ring.replicasOf(target).length,
       });
-    if (!('name' in writeRef)) return resolveOne(key, writeRef);
-    return resolveOpId(this.#seal, key, writeRef.name, (target, name) => resolveOne(target, { name }));
+    if (!('idempotencyKey' in writeRef)) return resolveOne(key, writeRef);
+    return resolveIdempotencyKey(this.#seal, key, writeRef.idempotencyKey, (target, idempotencyKey) =>
+      resolveOne(target, { idempotencyKey }),
+    );
   }
 }

@@ -57,7 +57,7 @@ export function defaultLevel(policy: Policy): Level {
 
 /** Returns the replication mode ({@link Form}) of a write that has no condition and no idempotency key. */
 export function formOf(policy: Policy, level: Level): Form {
-  if (!isConsensus(policy, level)) return 'latency';
+  if (!isConsensus(policy, level)) return 'lww';
   return servesWithoutMajority(policy) ? 'blind' : 'consensus';
 }
 

@@ -63,7 +63,7 @@ export class Coordinator {
     if (!hasMajority && (form === 'consensus' || !servesWithoutMajority(this.#policy))) {
       this.#refuse(pending, Math.max(required, majority(replicas.length)), reachable);
     } else if (degraded && !servesWithoutMajority(this.#policy)) this.#refuse(pending, required, reachable);
-    else if (form !== 'latency' && hasMajority) {
+    else if (form !== 'lww' && hasMajority) {
       if (!degraded && this.#tryBatch(pending, this.#context.ownerWrites)) return;
       new MutationCall(this.#context, { pending, degraded, mayHaveApplied: false }).start();
     } else {

@@ -106,8 +106,8 @@ export class RequestRouter {
     const { members, coordinator } = this.deps;
     // This node can lose its vote while it waits for a forwarded write.
     if (!members.votes) return pending.answer(refusals.notVoting(members.memberStatus.reason));
-    if (request.name === null || source.origin === 'self') coordinator.mutate(pending);
-    else this.#idempotentWrites.run(pending, request.name);
+    if (request.idempotencyKey === null || source.origin === 'self') coordinator.mutate(pending);
+    else this.#idempotentWrites.run(pending, request.idempotencyKey);
   }
 
   /** Reservations are kept by the key's first reachable replica, which also coordinates the key's writes. */

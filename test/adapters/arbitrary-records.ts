@@ -35,7 +35,7 @@ const entries: fc.Arbitrary<WindowEntry> = fc.record({
   fingerprint: subs,
   applied: fc.boolean(),
   existed: fc.boolean(),
-  weak: fc.boolean(),
+  afterLww: fc.boolean(),
   version: versions,
 });
 const windows = fc
@@ -50,7 +50,7 @@ export const states: fc.Arbitrary<State> = fc
     expiresAt: fc.oneof(fc.constant(0), times),
     owner: fc.option(fc.record({ node: nodes, incarnation: incarnations })),
     blind: fc.boolean(),
-    weak: fc.boolean(),
+    lww: fc.boolean(),
     window: windows,
     windowFloor: fc.oneof(fc.constant(0), times),
   })

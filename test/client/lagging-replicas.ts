@@ -55,7 +55,7 @@ export class LaggingReplicas {
     const now = this.#here.clock.physicalMicros() + aheadMs * 1_000;
     const id = { ...NODE, node, time: now, sub: 0 };
     const put = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect: null } as const;
-    this.#accept(node, key, id, lwwState(makeOperation(id, 'latency', put)), now);
+    this.#accept(node, key, id, lwwState(makeOperation(id, 'lww', put)), now);
   }
 
   /** Copies one replica's state to the replicas that lack it. */
@@ -77,7 +77,7 @@ export class LaggingReplicas {
   #answer(node: string, request: Request): Reply | undefined {
     if (request.kind === 'get') return this.#get(node, request);
     if (request.kind !== 'mutate') return undefined;
-    return request.operation.form === 'latency' ? this.#writeHere(node, request) : this.#decide(request);
+    return request.operation.form === 'lww' ? this.#writeHere(node, request) : this.#decide(request);
   }
 
   #get(node: string, request: GetRequest): Reply {

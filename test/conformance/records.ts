@@ -23,7 +23,7 @@ export function windowOf(size: number): OpWindow {
       fingerprint: i,
       applied: i % 2 === 0,
       existed: i % 3 === 0,
-      weak: i % 5 === 0,
+      afterLww: i % 5 === 0,
       version: versionOf(ballotAt(i), 0),
     };
     window = window.append(entry, size, 0).window;
@@ -50,7 +50,7 @@ export function stateOf(fields: Partial<StateFields> = {}): State {
     expiresAt: 0,
     owner: { node: 'n1', incarnation: INCARNATION },
     blind: false,
-    weak: false,
+    lww: false,
     window: windowOf(1),
     windowFloor: TIME,
     ...fields,
@@ -90,7 +90,7 @@ export const recordKinds: readonly (readonly [string, ReplicaRecord])[] = [
   ['an accepted record without a promise', { ...recordOf(), promised: NO_BALLOT }],
   ['a tombstone', tombstone],
   ['a value that expires', recordOf({ expiresAt: TIME + 60_000_000 })],
-  ['a state with the weak and blind flags', recordOf({ weak: true, blind: true, owner: null })],
+  ['a state with the lww and blind flags', recordOf({ lww: true, blind: true, owner: null })],
   ['a state owned by another node', recordOf({ owner: { node: 'knöt-東', incarnation: 'ffffffffffffffff' } })],
   ['an empty deduplication window', recordOf({ window: OpWindow.EMPTY })],
   ['a full deduplication window', recordOf({ window: windowOf(16) })],

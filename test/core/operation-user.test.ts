@@ -5,7 +5,14 @@ import type { MutateRequest } from '../../src/core/requests/request.js';
 import { putOperation } from './register/operations.js';
 
 const operation = putOperation(1, 'v');
-const REQUEST: MutateRequest = { kind: 'mutate', key: 'k', level: null, operation, name: 'order', timeoutMs: 1 };
+const REQUEST: MutateRequest = {
+  kind: 'mutate',
+  key: 'k',
+  level: null,
+  operation,
+  idempotencyKey: 'order',
+  timeoutMs: 1,
+};
 
 function idOf(user: string | undefined, request = REQUEST): Ballot {
   return (attributedTo(request, user === undefined ? undefined : { name: user }) as MutateRequest).operation.id;
@@ -32,5 +39,5 @@ test('a client cannot choose the user of its operation', (t) => {
 });
 
 test('a write without an idempotency key keeps its id, which may become its ballot', (t) => {
-  t.is(idOf('ada', { ...REQUEST, name: null }), operation.id);
+  t.is(idOf('ada', { ...REQUEST, idempotencyKey: null }), operation.id);
 });

@@ -122,7 +122,15 @@ export class TestCluster {
   }
 
   mutate(id: string, key: string, operation: Operation, request: Partial<MutateRequest> = {}): Answer {
-    return this.ask(id, { kind: 'mutate', key, operation, level: null, name: null, timeoutMs: 5_000, ...request });
+    return this.ask(id, {
+      kind: 'mutate',
+      key,
+      operation,
+      level: null,
+      idempotencyKey: null,
+      timeoutMs: 5_000,
+      ...request,
+    });
   }
 
   put(id: string, key: string, value: string, request: Partial<MutateRequest> & PutOptions = {}): Answer {

@@ -52,7 +52,7 @@ function writeAndRead(cluster: SimCluster, { replicasOf, ask }: RecoveryCheck, k
   const id = writer!.mint(key)!;
   const operation = makeOperation(id, 'consensus', { kind: 'delete', expect: parseVersion('1.0.0.00000000000000ff')! });
   const common = { key, level: 'QUORUM', timeoutMs: TIMEOUT_MS } as const;
-  const written = ask(writer!, { kind: 'mutate', ...common, operation, name: null });
+  const written = ask(writer!, { kind: 'mutate', ...common, operation, idempotencyKey: null });
   if (written?.kind !== 'error' || !DECIDED.includes(written.error.code)) throw stuck(writer!, key, written);
   const read = ask(reader!, { kind: 'get', ...common, allowStale: false });
   if (read?.kind !== 'value') throw stuck(reader!, key, read);

@@ -332,7 +332,7 @@ class PlanRun {
         level: 'ALL',
         timeoutMs: FINAL_TIMEOUT_MS,
         operation,
-        name: null,
+        idempotencyKey: null,
       });
       this.#trace(`final touch of ${key} at ${node.name}: ${reply === undefined ? 'no answer' : describeReply(reply)}`);
       if (

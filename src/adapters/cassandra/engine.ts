@@ -74,7 +74,7 @@ export class Keyspace {
   }
 
   #mutate(request: MutateRequest): Promise<Reply> {
-    if (request.name === null) return this.#rows.mutate(request);
+    if (request.idempotencyKey === null) return this.#rows.mutate(request);
     const deps = {
       ...this.deps,
       time: this.time,
@@ -82,7 +82,7 @@ export class Keyspace {
       receipts: this.#receipts,
       mint: this.#mint,
     };
-    return new IdempotentWrite(deps, request, request.name).run();
+    return new IdempotentWrite(deps, request, request.idempotencyKey).run();
   }
 
   hello(): Hello {

@@ -50,9 +50,9 @@ export class IdempotentWrite {
   constructor(
     private readonly deps: IdempotentWriteDeps,
     private readonly request: MutateRequest,
-    private readonly name: string,
+    private readonly idempotencyKey: string,
   ) {
-    this.#key = idempotencyRecordKey(name);
+    this.#key = idempotencyRecordKey(idempotencyKey);
     this.#deadlineMs = deps.clock.monotonicMs() + request.timeoutMs;
   }
 
@@ -134,7 +134,7 @@ export class IdempotentWrite {
     const { mint, time, rows } = this.deps;
     const operation = makeOperation(mint.mint(this.#key, time.now()), 'consensus', idempotencyRecordPut(claim, expect));
     const timeoutMs = this.#leftMs;
-    return rows.mutate({ kind: 'mutate', key: this.#key, level: 'QUORUM', operation, name: null, timeoutMs });
+    return rows.mutate({ kind: 'mutate', key: this.#key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs });
   }
 
   #recorded({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
@@ -157,7 +157,7 @@ export class IdempotentWrite {
 
   /** Reports a failure to acquire the idempotency record. This attempt did not execute the operation. */
   #notClaimed(reply: Reply): ErrorReply {
-    return refusals.opIdNotRegistered(this.name, reply.kind === 'error' ? reply.error : undefined);
+    return refusals.idempotencyKeyNotRegistered(this.idempotencyKey, reply.kind === 'error' ? reply.error : undefined);
   }
 
   get #leftMs(): number {

@@ -30,8 +30,8 @@ export class KeyRows {
     const { key, operation } = request;
     if (operation.form !== 'consensus') return this.#write(request).catch(failureReply);
     const write = new LwtWrite(this.deps, request, this.#work(request));
-    const name = `${revisionOf(operation)}.${operation.fingerprint}.${key}`;
-    return this.#turns.enqueue(key, name, () => write.run()).catch(failureReply);
+    const identity = `${revisionOf(operation)}.${operation.fingerprint}.${key}`;
+    return this.#turns.enqueue(key, identity, () => write.run()).catch(failureReply);
   }
 
   async #read(request: GetRequest): Promise<Reply> {
@@ -47,12 +47,12 @@ export class KeyRows {
     const first = await work.read(request.key, asked).catch(stale);
     const row = first.state === null && expectsRow(request) ? await readMissedRow(work, request.key) : first;
     const expired = row.state?.isExpired(time.now()) === true;
-    const isWeak = isDecided && (row.state?.weak === true || (row !== first && row.state !== null));
+    const afterLww = isDecided && (row.state?.lww === true || (row !== first && row.state !== null));
     const receipt = this.deps.receipts.of({
       ...work.receiptFields('get'),
       guarantee:
-        work.isDegraded || work.level === 'ONE' ? 'eventual' : isDecided && !isWeak ? 'linearizable' : 'quorum',
-      afterLatencyWrite: isWeak,
+        work.isDegraded || work.level === 'ONE' ? 'eventual' : isDecided && !afterLww ? 'linearizable' : 'quorum',
+      afterLatencyWrite: afterLww,
     });
     return valueReply(request, { ...row, expired }, receipt, work.serverMicros);
   }

@@ -7,17 +7,17 @@ export class LwtQueue {
   readonly #running = new Map<string, Promise<Reply>>();
 
   /**
-   * Calls `run` after the key's earlier transactions finish or time out. `name` identifies the operation: a retry
+   * Calls `run` after the key's earlier transactions finish or time out. `identity` identifies the operation: a retry
    * shares the running attempt's reply, so no attempt continues after the caller has a result.
    */
-  enqueue(key: string, name: string, run: () => Promise<Reply>): Promise<Reply> {
-    const same = this.#running.get(name);
+  enqueue(key: string, identity: string, run: () => Promise<Reply>): Promise<Reply> {
+    const same = this.#running.get(identity);
     if (same !== undefined) return same;
     const reply = (this.#last.get(key) ?? Promise.resolve()).then(run, run).finally(() => {
-      this.#running.delete(name);
+      this.#running.delete(identity);
       if (this.#last.get(key) === reply) this.#last.delete(key);
     });
-    this.#running.set(name, reply);
+    this.#running.set(identity, reply);
     this.#last.set(key, reply);
     return reply;
   }

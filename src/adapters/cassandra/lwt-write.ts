@@ -117,10 +117,10 @@ export class LwtWrite {
    * not change the revision).
    */
   #mustRecord({ state }: StoredRow, now: Micros): boolean {
-    const { name, operation } = this.request;
+    const { idempotencyKey, operation } = this.request;
     // An increment names no version, so a duplicate could succeed once the value is within the bounds again.
     if (isIncrement(this.request)) return true;
-    return name !== null || isLookUp(operation.mutation) || state?.isExpired(now) === true;
+    return idempotencyKey !== null || isLookUp(operation.mutation) || state?.isExpired(now) === true;
   }
 
   /**
@@ -144,7 +144,7 @@ export class LwtWrite {
     const { key, operation } = request;
     // Skip indexing the key if a transaction stored its current value without a TTL: such a key is already in the scan
     // index, and cleanup does not remove it.
-    const isListed = row.state?.hasValue === true && row.state.expiresAt === 0 && !row.state.weak;
+    const isListed = row.state?.hasValue === true && row.state.expiresAt === 0 && !row.state.lww;
     if (state.hasValue && !isListed && !isReserved(key)) await deps.order.add(key, 'QUORUM', work.leftMs);
     const revision = revisionOf(operation, deps.cql.local?.datacenter);
     const values = [secondsToKeep(state, deps.time.now()), stateCell(state), revision, key, row.revision];
@@ -172,20 +172,20 @@ export class LwtWrite {
     return acceptedAt(before.accepted.time + 1);
   }
 
-  async #answer({ kind, version, existed, weak, replayed, counter }: Decided, accepted: Ballot): Promise<Reply> {
+  async #answer({ kind, version, existed, afterLww, replayed, counter }: Decided, accepted: Ballot): Promise<Reply> {
     const { work, request, deps } = this;
     const shortfall = work.level === 'ALL' ? await this.#replicateToAll() : undefined;
     if (shortfall !== undefined)
       return kind === 'applied'
         ? withCounter(refusals.levelNotMet(shortfall, version), counter)
         : refusals.unavailable(shortfall);
-    const guarantee: Guarantee = weak ? 'quorum' : 'linearizable';
+    const guarantee: Guarantee = afterLww ? 'quorum' : 'linearizable';
     const facts = {
       ...work.receiptFields(receiptOperation(request.operation.mutation)),
       guarantee,
       isTransaction: true,
       replayed,
-      afterLatencyWrite: weak,
+      afterLatencyWrite: afterLww,
     };
     const { serverMicros } = work;
     const answer = withCounter({ version, existed, accepted, receipt: deps.receipts.of(facts), serverMicros }, counter);

@@ -74,8 +74,8 @@ export function revisionOf({ id }: Pick<Operation, 'id'>, datacenter?: string): 
  */
 export function seenFrom(datacenter: string | undefined, row: StoredRow): StoredRow {
   const { state, revision } = row;
-  if (state === null || state.weak || revision === null) return row;
+  if (state === null || state.lww || revision === null) return row;
   const at = revision.indexOf(IN_DATACENTER);
   const scope = at < 0 ? undefined : revision.slice(at + IN_DATACENTER.length);
-  return scope === datacenter ? row : { ...row, state: state.with({ weak: true }) };
+  return scope === datacenter ? row : { ...row, state: state.with({ lww: true }) };
 }

@@ -22,7 +22,7 @@ import { FrameWriter } from './frame-writer.js';
 const STATUS_BITS = 3;
 const HAS_CONTENT = 4;
 const MSGPACK = 8;
-const WEAK = 16;
+const LWW = 16;
 const KNOWN_BITS = 31;
 
 /** A bound is one character longer than the longest key if it is that key's successor. */
@@ -75,7 +75,7 @@ function encodeRows(rows: readonly RangeRow[]): Buffer {
 function bitsOf({ status, content }: RangeRow): number {
   const bits = ROW_STATUSES.indexOf(status);
   if (content === null) return bits;
-  return bits | HAS_CONTENT | (content.encoding === 'msgpack' ? MSGPACK : 0) | (content.weak ? WEAK : 0);
+  return bits | HAS_CONTENT | (content.encoding === 'msgpack' ? MSGPACK : 0) | (content.lww ? LWW : 0);
 }
 
 function readRows(reader: FrameReader): RangeRow[] {
@@ -106,6 +106,6 @@ function readContents(reader: FrameReader, words: readonly number[]): RowContent
     const [value, encoding] = [values[at]!, (bits & MSGPACK) === 0 ? 'bytes' : 'msgpack'] as const;
     const problem = valueProblem(value, encoding);
     if (problem !== undefined) throw new CodecError(problem);
-    return { version: versions[at]!, value, encoding, expiresAt: expiries[at]!, weak: (bits & WEAK) !== 0 };
+    return { version: versions[at]!, value, encoding, expiresAt: expiries[at]!, lww: (bits & LWW) !== 0 };
   });
 }

@@ -3,7 +3,7 @@
  * and for each one the ballot of the state that it applies to.
  *
  * Changes to retained outcomes use two request fields that older releases ignore here, so that they can apply and replay
- * every batch. `timeoutMs` is 1 if the owner retains outcomes, and `name` is, unless all its parts are empty:
+ * every batch. `timeoutMs` is 1 if the owner retains outcomes, and `idempotencyKey` is, unless all parts are empty:
  *
  *   dropped indexes, separated by commas | ";" | [recorder, idempotency key]
  */
@@ -58,14 +58,17 @@ function ownerRequestOf(message: OwnerWriteMessage): MutateRequest {
   if (dropped === undefined) return requestOf(message);
   const { retention } = operation;
   const added = retention === undefined ? '' : retention.recorder + retention.idempotencyKey;
-  const name = added === '' && dropped.length === 0 ? null : `${dropped.join()};${added}`;
-  return { kind: 'mutate', key, level: null, operation, name, timeoutMs: RETAINS };
+  const change = added === '' && dropped.length === 0 ? null : `${dropped.join()};${added}`;
+  return { kind: 'mutate', key, level: null, operation, idempotencyKey: change, timeoutMs: RETAINS };
 }
 
-function ownerWriteOf({ key, operation, name, timeoutMs }: MutateRequest, parent: Ballot): OwnerWriteMessage {
+function ownerWriteOf(
+  { key, operation, idempotencyKey: change, timeoutMs }: MutateRequest,
+  parent: Ballot,
+): OwnerWriteMessage {
   if (timeoutMs !== RETAINS) return { kind: 'ownerWrite', key, parent, operation };
-  if (name === null) return { kind: 'ownerWrite', key, parent, operation, dropped: NOTHING_DROPPED };
-  const match = RETENTION_CHANGE.exec(name);
+  if (change === null) return { kind: 'ownerWrite', key, parent, operation, dropped: NOTHING_DROPPED };
+  const match = RETENTION_CHANGE.exec(change);
   if (match === null) throw new CodecError('a replicated write has a malformed change to its retained outcomes');
   const [, indexes, recorder, idempotencyKey] = match;
   const dropped = indexes?.split(',').map(Number) ?? NOTHING_DROPPED;
@@ -87,7 +90,7 @@ export function readMutations(reader: FrameReader, count: number): MutateRequest
 }
 
 export function requestOf({ key, operation }: Pick<OwnerWriteMessage, 'key' | 'operation'>): MutateRequest {
-  return { kind: 'mutate', key, level: null, operation, name: null, timeoutMs: 0 };
+  return { kind: 'mutate', key, level: null, operation, idempotencyKey: null, timeoutMs: 0 };
 }
 
 function parentOf({ parent }: OwnerWriteMessage): OwnerWriteMessage['parent'] {

@@ -35,7 +35,7 @@ const MSGPACK = 2;
 const EXPIRES = 4;
 const HAS_OWNER = 8;
 const BLIND = 16;
-const WEAK = 32;
+const LWW = 32;
 const HAS_INTENT = 64;
 /** Only a node's own disk holds such a state (docs/protocol.md rule 28). */
 const DAMAGED = 128;
@@ -89,9 +89,9 @@ function fullState(bytes: Uint8Array): State {
 
 function windowlessState(bytes: Uint8Array): State {
   if ((bytes[FLAGS_AT]! & (HAS_INTENT | DAMAGED)) !== 0) return fullState(bytes);
-  const { version, value: lent, encoding, expiresAt, owner, blind, weak, windowFloor } = unpack(bytes);
+  const { version, value: lent, encoding, expiresAt, owner, blind, lww, windowFloor } = unpack(bytes);
   const value = lent && copyOf(lent);
-  return new State({ version, value, encoding, expiresAt, owner, blind, weak, window: OpWindow.EMPTY, windowFloor });
+  return new State({ version, value, encoding, expiresAt, owner, blind, lww, window: OpWindow.EMPTY, windowFloor });
 }
 
 function copyOf(bytes: Uint8Array): Uint8Array {
@@ -185,7 +185,7 @@ function unpack(bytes: Uint8Array): State {
     expiresAt,
     owner,
     blind: (flags & BLIND) !== 0,
-    weak: (flags & WEAK) !== 0,
+    lww: (flags & LWW) !== 0,
     windowFloor: readTime(bytes, FLOOR_AT),
     retained,
     intent,
@@ -202,7 +202,7 @@ function flagsOf(state: State): number {
     (state.owner === null ? 0 : HAS_OWNER) |
     (state.intent === null ? 0 : HAS_INTENT) |
     (state.blind ? BLIND : 0) |
-    (state.weak ? WEAK : 0) |
+    (state.lww ? LWW : 0) |
     (state.isDamaged ? DAMAGED : 0)
   );
 }

@@ -21,7 +21,7 @@ import {
   textBytes,
   VERSION_BYTES,
 } from '../../core/transaction/byte-cursor.js';
-import type { Attempt, Intent, Lock, LockWrite, PendingWrite, Release } from '../../core/register/intent.js';
+import type { TransactionAttempt, Intent, Lock, LockWrite, PendingWrite, Release } from '../../core/register/intent.js';
 import { SLOT_COUNT } from '../../core/transaction/slot.js';
 import {
   TRANSACTION_ACTIONS,
@@ -152,13 +152,13 @@ function readItem(reader: ByteReader): TransactionItem {
   return { key, expect, write: write && { value: write.value, encoding: write.encoding, ttlMs: write.expiresAt } };
 }
 
-function writeAttempt(writer: ByteWriter, attempt: Attempt): void {
+function writeAttempt(writer: ByteWriter, attempt: TransactionAttempt): void {
   writer.id(attempt);
   writer.uint16(attempt.slot);
   writer.uint64(attempt.generation);
 }
 
-function readAttempt(reader: ByteReader): Attempt {
+function readAttempt(reader: ByteReader): TransactionAttempt {
   return {
     time: reader.uint64(),
     incarnation: reader.incarnation(),

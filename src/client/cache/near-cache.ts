@@ -202,12 +202,17 @@ export class NearCache {
   }
 
   /** Internal: called when this client starts a write. The write's outcome must be passed to the returned waiter. */
-  watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId = false): Waiter<MutateResult> {
+  watch(
+    key: string,
+    mutation: Mutation,
+    waiter: Waiter<MutateResult>,
+    hasIdempotencyKey = false,
+  ): Waiter<MutateResult> {
     const startedMs = this.#deps.clock.monotonicMs();
     const ttlMs = mutation.kind === 'put' ? mutation.ttlMs : 0;
     // With an idempotency key (`opId`), the expiry time is unknown: the TTL counts from the first attempt, which
     // another process may have made long ago.
-    const isExpiryKnown = ttlMs === 0 || (ttlMs !== KEEP_EXPIRY && !hasOpId);
+    const isExpiryKnown = ttlMs === 0 || (ttlMs !== KEEP_EXPIRY && !hasIdempotencyKey);
     const expiresAtMs = ttlMs > 0 ? this.#deps.nodes.clusterClock.estimateMs(startedMs) + ttlMs : undefined;
     const writing = this.#startWrite(key);
     return {
@@ -415,7 +420,7 @@ function isUnavailable(error: unknown): boolean {
 }
 
 function summaryOf(key: string): failures.CallSummary {
-  return { title: `get of ${JSON.stringify(key)}`, mutates: false, isNamed: false, unresolved: 0 };
+  return { title: `get of ${JSON.stringify(key)}`, mutates: false, isSafeToRepeat: false, unresolved: 0 };
 }
 
 function contentOf(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> {

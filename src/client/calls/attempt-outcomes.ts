@@ -1,6 +1,6 @@
 /** Feeds the outcome of each attempt into its node's circuit breaker and load score, and into the hedge delay. */
 import { STRAGGLER_BYTES_MAX, STRAGGLERS_MAX } from '../../core/defaults.js';
-import type { Attempt } from '../call.js';
+import type { CallAttempt } from '../call.js';
 import { ListEntry } from '../timer-wheel.js';
 import type { ErrorCode, ErrorDetails } from '../../core/errors.js';
 import type { Reply } from '../../core/requests/request.js';
@@ -36,13 +36,13 @@ export function classifyReply(reply: Reply): AttemptOutcome {
 }
 
 /** Records the `retryAfterMs` of a throttled or overloaded node, so that reads avoid the node for that long. */
-export function savePushback({ channel }: Attempt, { code, retryAfterMs }: ErrorDetails, nowMs: number): void {
+export function savePushback({ channel }: CallAttempt, { code, retryAfterMs }: ErrorDetails, nowMs: number): void {
   if (retryAfterMs === undefined || (code !== 'THROTTLED' && code !== 'OVERLOADED')) return;
   channel.heldUntilMs = Math.max(channel.heldUntilMs, nowMs + retryAfterMs);
 }
 
 /** Records the outcome of an attempt. Returns false if an outcome was already recorded. */
-export function report(attempt: Attempt, verdict: AttemptOutcome, nowMs: number, hedging: Hedging): boolean {
+export function report(attempt: CallAttempt, verdict: AttemptOutcome, nowMs: number, hedging: Hedging): boolean {
   const { lease, channel, call } = attempt;
   if (lease === null) return false;
   attempt.lease = null;
@@ -79,7 +79,7 @@ export function report(attempt: Attempt, verdict: AttemptOutcome, nowMs: number,
 }
 
 export class Straggler extends ListEntry {
-  constructor(readonly attempt: Attempt) {
+  constructor(readonly attempt: CallAttempt) {
     super();
   }
 }
@@ -93,7 +93,7 @@ export class Stragglers {
   #bytes = 0;
 
   /** Starts tracking the attempt. Returns undefined if the count or byte limit has been reached. */
-  take(attempt: Attempt): Straggler | undefined {
+  take(attempt: CallAttempt): Straggler | undefined {
     const { bytes } = attempt.call;
     if (this.#count >= STRAGGLERS_MAX || this.#bytes + bytes > STRAGGLER_BYTES_MAX) return undefined;
     this.#count += 1;

@@ -1,7 +1,7 @@
 /** Computes attempt timeouts: how long the client waits for one node before it tries another. */
 import { PIPE_BEAT_MS, RETRY_ATTEMPTS } from '../../core/defaults.js';
 import { scaledTimeoutMs } from '../../core/limits/scaled-timeout.js';
-import { earliestTimeoutMs, oldestSentMs, type Attempt, type Call } from '../call.js';
+import { earliestTimeoutMs, oldestSentMs, type CallAttempt, type Call } from '../call.js';
 import { isLarge } from './admission-queue.js';
 
 /**
@@ -25,7 +25,7 @@ export function timeoutForAttempt(call: Call, attemptTimeoutMs: number, leftMs: 
 }
 
 /** Extends an attempt's timeout if it is sent in a large batch, which the node needs longer to process. */
-export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls: number): void {
+export function allowForBurst(attempt: CallAttempt, attemptTimeoutMs: number, calls: number): void {
   const waitLimitMs = Math.min(scaledTimeoutMs(attemptTimeoutMs, calls, 0), attempt.call.deadlineMs - attempt.sentMs);
   if (waitLimitMs <= attempt.waitLimitMs) return;
   attempt.waitLimitMs = waitLimitMs;
@@ -39,7 +39,7 @@ export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls:
  * a node with a faster link.
  */
 export function isLate(
-  { call, channel, sentMs, waitLimitMs }: Attempt,
+  { call, channel, sentMs, waitLimitMs }: CallAttempt,
   attemptTimeoutMs: number,
   nowMs: number,
 ): boolean {

@@ -1,6 +1,6 @@
 import { withoutValidation } from '../../core/requests/request.js';
 import { withoutReservation } from '../../core/requests/reservation.js';
-import { Attempt, type AttemptChannel, type Call } from '../call.js';
+import { CallAttempt, type AttemptChannel, type Call } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { timeForNode } from './attempt-timeout.js';
 
@@ -11,9 +11,9 @@ export function beginAttempt(
   waitLimitMs: number,
   now: number,
   clock: ClusterClock,
-): Attempt {
+): CallAttempt {
   const timeoutMs = timeForNode(Math.min(waitLimitMs, call.deadlineMs - now));
-  const attempt = new Attempt(call, channel, call.request(timeoutMs, now, clock), waitLimitMs, call.last);
+  const attempt = new CallAttempt(call, channel, call.request(timeoutMs, now, clock), waitLimitMs, call.last);
   if (!channel.keepsReservations) attempt.request = withoutReservation(attempt.request);
   if (!channel.validatesByReading) attempt.request = withoutValidation(attempt.request);
   if (call.hasCountedError && channel.countsRetries) attempt.request = { ...attempt.request, isRetry: true };

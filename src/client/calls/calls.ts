@@ -116,8 +116,8 @@ export class MutateCall extends Call {
     super(key, deadlineMs, bytes, null, WRITE_CLASSES[level]);
   }
 
-  override get isNamed(): boolean {
-    return this.write.name !== null;
+  override get isSafeToRepeat(): boolean {
+    return this.write.idempotencyKey !== null;
   }
 
   override get expectsAbsent(): boolean {
@@ -138,14 +138,14 @@ export class MutateCall extends Call {
 
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
-    const { level, form, mutation, name, above, reservation } = this.write;
+    const { level, form, mutation, idempotencyKey, above, reservation } = this.write;
     const operation = this.#operation ?? this.#begin(makeOperation(clock.mint(nowMs), form, mutation));
-    return { kind: 'mutate', key: this.key, level, operation, name, above, reservation, timeoutMs };
+    return { kind: 'mutate', key: this.key, level, operation, idempotencyKey, above, reservation, timeoutMs };
   }
 
   /** Keeps a new operation for retries, and returns its first attempt. */
   #begin(operation: Operation): Operation {
-    const { first, later } = attemptsAfter(this.isNamed ? 0 : this.#restarts, operation);
+    const { first, later } = attemptsAfter(this.isSafeToRepeat ? 0 : this.#restarts, operation);
     this.#operation = later;
     return first;
   }
@@ -157,12 +157,12 @@ export class MutateCall extends Call {
   }
 
   fail(error: FulcrumError): void {
-    this.waiter.reject(error.definite ? error : this.#named(error));
+    this.waiter.reject(error.definite ? error : this.#withOperation(error));
   }
 
   /** Sets `error.operation`, which the caller can pass to `client.resolve` to learn the outcome. */
-  #named(error: FulcrumError): FulcrumError {
-    const operation = this.write.name ?? (this.#operation && formatHandle(this.key, this.#operation));
+  #withOperation(error: FulcrumError): FulcrumError {
+    const operation = this.write.idempotencyKey ?? (this.#operation && formatHandle(this.key, this.#operation));
     return new FulcrumError({ ...error.toJSON(), operation }, { cause: error.cause });
   }
 
@@ -185,9 +185,9 @@ export class MutateCall extends Call {
 
   /** A write with a condition or an idempotency key needs a majority under every policy. */
   required(replicas: number, policy: Policy): number {
-    const { level, mutation, name } = this.write;
+    const { level, mutation, idempotencyKey } = this.write;
     if (!servesWithoutMajority(policy)) return requiredReplicas(level, replicas);
-    return !readsState(mutation) && name === null ? 1 : majority(replicas);
+    return !readsState(mutation) && idempotencyKey === null ? 1 : majority(replicas);
   }
 }
 

@@ -35,7 +35,12 @@ const ANY: ReadConstraints = Object.freeze({});
 /** Observes the start and the outcome of every write. */
 interface WriteWatcher {
   /** Returns a waiter that observes the write's outcome and forwards it to `waiter`. */
-  watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId: boolean): Waiter<MutateResult>;
+  watch(
+    key: string,
+    mutation: Mutation,
+    waiter: Waiter<MutateResult>,
+    hasIdempotencyKey: boolean,
+  ): Waiter<MutateResult>;
   /** Returns a function to call when the commit has ended, whatever its outcome. */
   watchCommit(keys: readonly string[]): () => void;
 }
@@ -44,7 +49,7 @@ export interface TransactionRequest {
   readonly slot: number;
   readonly transaction: Transaction;
   /** The idempotency key, or null. */
-  readonly name: string | null;
+  readonly idempotencyKey: string | null;
   /** The operation to resolve. Otherwise the call creates its own. */
   readonly id?: Ballot;
   /** Whether all checked versions come from linearizable reads. */
@@ -123,7 +128,7 @@ export class Dispatch {
     const [plain, signal] = [writeOf(mutation, above, options, defaults), signalOf(options)];
     const write = reservation === undefined ? plain : { ...plain, reservation };
     if (waiter.traffic !== 'lock' && waiter.traffic !== 'lease') this.directWrites?.onWrite();
-    const effectiveWaiter = this.cache?.watch(key, mutation, waiter, write.name !== null) ?? waiter;
+    const effectiveWaiter = this.cache?.watch(key, mutation, waiter, write.idempotencyKey !== null) ?? waiter;
     this.#start(
       new MutateCall(key, deadlineMs, write, this.tap?.write(key, write, effectiveWaiter) ?? effectiveWaiter),
       waiter,

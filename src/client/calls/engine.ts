@@ -5,7 +5,7 @@ import { FulcrumError } from '../../core/errors.js';
 import type { ErrorReply, Reply } from '../../core/requests/request.js';
 import { Aborts } from './aborts.js';
 import {
-  type Attempt,
+  type CallAttempt,
   hasPendingAttempt,
   isPending,
   mayAnswerLate,
@@ -162,13 +162,13 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#checkDrained();
   }
 
-  sent(attempt: Attempt, calls: number): void {
+  sent(attempt: CallAttempt, calls: number): void {
     allowForBurst(attempt, this.#attemptTimeoutMs, calls);
     attempt.call.unresolved += 1;
     this.#scheduleTimer(attempt.call);
   }
 
-  replied(attempt: Attempt, reply: Reply): void {
+  replied(attempt: CallAttempt, reply: Reply): void {
     const { call } = attempt;
     attempt.hasEnded = true;
     const wasInFlight = this.#report(attempt, classifyReply(reply));
@@ -185,7 +185,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     } else if (wasInFlight) this.#attemptFailed(call, failures.wrongAnswer(call, attempt.channel.name, reply.kind));
   }
 
-  lost(attempt: Attempt, sent: boolean, reason: Error, wasStale: boolean): void {
+  lost(attempt: CallAttempt, sent: boolean, reason: Error, wasStale: boolean): void {
     const { call } = attempt;
     attempt.hasEnded = true;
     // All connections can go stale in one pause, which says nothing about their nodes and must not use up the attempts.
@@ -196,7 +196,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#attemptFailed(call, failure, counts ? 'elsewhere' : 'unsent');
   }
 
-  expired({ call }: Attempt): void {
+  expired({ call }: CallAttempt): void {
     if (call.phase !== 'ended') this.#reject(call, failures.outcomeOf(call, failures.outOfTime(call)));
   }
 
@@ -217,7 +217,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#retryOrFail(call, refusal, 'nobody');
   }
 
-  #send(call: Call, channel: AttemptChannel, now: number): Attempt {
+  #send(call: Call, channel: AttemptChannel, now: number): CallAttempt {
     const leftMs = call.deadlineMs - now;
     const waitLimitMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
     const attempt = beginAttempt(call, channel, waitLimitMs, now, this.#time);
@@ -227,7 +227,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     return attempt;
   }
 
-  #refused(attempt: Attempt, reply: ErrorReply, wasInFlight: boolean): void {
+  #refused(attempt: CallAttempt, reply: ErrorReply, wasInFlight: boolean): void {
     const { call } = attempt;
     const { error } = reply;
     savePushback(attempt, error, this.now());
@@ -358,14 +358,14 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   /** Releases an attempt of a finished call. An unanswered attempt stays tracked for the node's circuit breaker. */
-  #releaseAttempt(attempt: Attempt): void {
+  #releaseAttempt(attempt: CallAttempt): void {
     const straggler = isPending(attempt) && attempt.sentMs > 0 ? this.#stragglers.take(attempt) : undefined;
     if (straggler !== undefined) return this.#deadlines.schedule(straggler, attempt.sentMs + attempt.waitLimitMs);
     this.#report(attempt, 'nothing');
     attempt.channel.forget(attempt);
   }
 
-  #report(attempt: Attempt, verdict: AttemptOutcome): boolean {
+  #report(attempt: CallAttempt, verdict: AttemptOutcome): boolean {
     if (!isPending(attempt)) return false;
     const now = this.now();
     this.#linger.ended(attempt, now);

@@ -1,7 +1,7 @@
 /** Makes calls wait for the rate limits of nodes. Such a wait uses neither an attempt nor the retry budget. */
 import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { FulcrumError, type ErrorDetails } from '../../core/errors.js';
-import type { Attempt, AttemptChannel, Call } from '../call.js';
+import type { CallAttempt, AttemptChannel, Call } from '../call.js';
 import type { Reply } from '../../core/requests/request.js';
 import type { TimerWheel } from '../timer-wheel.js';
 import { classifyReply } from './attempt-outcomes.js';
@@ -67,14 +67,14 @@ export class Pacing {
     return true;
   }
 
-  replied(attempt: Attempt, reply: Reply, nowMs: number): void {
+  replied(attempt: CallAttempt, reply: Reply, nowMs: number): void {
     if (classifyReply(reply) === 'answered') this.waits.answered(attempt, nowMs);
     if (reply.kind === 'error' && isRateLimit(reply.error)) this.#refused(attempt, reply.error, nowMs);
     else this.#pacers.get(attempt.channel)?.accepted();
   }
 
   /** Continues a call that a rate limit refused. A read moves to a replica with capacity, and other calls wait. */
-  retry(attempt: Attempt, error: ErrorDetails, nowMs: number): void {
+  retry(attempt: CallAttempt, error: ErrorDetails, nowMs: number): void {
     const { call, channel } = attempt;
     const other = call.operation === 'get' && call.target === null ? this.deps.otherReplica(call) : undefined;
     const moves = other !== undefined && !this.limits(other, nowMs);
@@ -85,7 +85,7 @@ export class Pacing {
     else this.#hold(call, channel, nowMs);
   }
 
-  #refused({ call, channel }: Attempt, refusal: ErrorDetails, nowMs: number): void {
+  #refused({ call, channel }: CallAttempt, refusal: ErrorDetails, nowMs: number): void {
     const pacer =
       this.#pacers.get(channel) ?? new NodePacer(channel, refusal, { ...this.deps, release: this.#release });
     this.#pacers.set(channel, pacer);

@@ -45,17 +45,17 @@ export interface EntryWrite {
  * apply is ignored with a warning. Only `expect` fails its entry, because ignoring it could overwrite newer data.
  */
 export class PutEntries {
-  readonly #sharedOpIds = new Set<string>();
+  readonly #sharedIdempotencyKeys = new Set<string>();
 
   constructor(
     entries: readonly (PutRow | null | undefined)[],
     private readonly batch: PutManyOptions,
   ) {
-    const keyByOpId = new Map<string, string>();
+    const keyByIdempotencyKey = new Map<string, string>();
     for (const entry of entries) {
       if (typeof entry?.opId !== 'string') continue;
-      if ((keyByOpId.get(entry.opId) ?? entry.key) !== entry.key) this.#sharedOpIds.add(entry.opId);
-      keyByOpId.set(entry.opId, entry.key);
+      if ((keyByIdempotencyKey.get(entry.opId) ?? entry.key) !== entry.key) this.#sharedIdempotencyKeys.add(entry.opId);
+      keyByIdempotencyKey.set(entry.opId, entry.key);
     }
   }
 
@@ -70,7 +70,7 @@ export class PutEntries {
     const keepExpiry = Boolean(entry.keepExpiry) && expect !== undefined && ttlMs === undefined;
     if (entry.keepExpiry === true && !keepExpiry) ignored('keepExpiry', KEEP_EXPIRY_ADVICE);
     const opId = entry.opId ?? undefined;
-    const problem = opId === undefined ? undefined : this.#opIdProblem(opId);
+    const problem = opId === undefined ? undefined : this.#idempotencyKeyProblem(opId);
     if (problem !== undefined) ignored('opId', `${problem}. The entry is stored, and a repeated call stores it again`);
     return {
       expect,
@@ -94,10 +94,11 @@ export class PutEntries {
     return { mutation: { kind: 'put', value: bytes, encoding, ttlMs, expect }, opId: options.opId };
   }
 
-  #opIdProblem(opId: unknown): string | undefined {
+  #idempotencyKeyProblem(opId: unknown): string | undefined {
     if (typeof opId !== 'string' || idempotencyKeyProblem(opId) !== undefined)
       return 'an opId must be a string of 1 to 255 characters';
-    if (this.#sharedOpIds.has(opId)) return 'each write needs its own opId, but several entries have this one';
+    if (this.#sharedIdempotencyKeys.has(opId))
+      return 'each write needs its own opId, but several entries have this one';
     return this.batch.level === 'ONE' ? 'an opId needs level QUORUM or ALL, not ONE' : undefined;
   }
 }

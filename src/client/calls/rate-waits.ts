@@ -1,6 +1,6 @@
 /** Decides how long a call may wait for a rate limit, whether the client's or a node's. */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
-import type { Attempt, Call } from '../call.js';
+import type { CallAttempt, Call } from '../call.js';
 
 /** A write that waited needs this much time left, or a quarter of its timeout if that is less. */
 const RESERVE_MS = 250;
@@ -16,7 +16,7 @@ export class RateWaits {
   /** When a call that had waited for a rate limit was last answered. */
   #progressMs = -Infinity;
 
-  answered({ call, sentMs }: Attempt, nowMs: number): void {
+  answered({ call, sentMs }: CallAttempt, nowMs: number): void {
     if (call.mutates) this.#writeLatencyMs = Math.max(nowMs - sentMs, this.#writeLatencyMs * PEAK_DECAY);
     if (call.wasRateLimited) this.#progressMs = nowMs;
   }

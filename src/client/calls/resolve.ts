@@ -33,7 +33,7 @@ export interface Resolution {
 }
 
 /** Identifies the write to look up, by its SDK-generated operation ID or by its idempotency key. */
-export type WriteRef = { readonly operation: OperationIdentity } | { readonly name: string };
+export type WriteRef = { readonly operation: OperationIdentity } | { readonly idempotencyKey: string };
 
 /** Parses an `opId` or an `error.operation` handle. Throws INVALID_ARGUMENT. */
 export function parseWriteRef(key: string, operation: unknown): WriteRef {
@@ -46,7 +46,7 @@ export function parseWriteRef(key: string, operation: unknown): WriteRef {
     );
   }
   const problem = idempotencyKeyProblem(operation);
-  return problem === undefined ? { name: operation } : refuse(problem);
+  return problem === undefined ? { idempotencyKey: operation } : refuse(problem);
 }
 
 /** One lookup of a write's outcome at one consistency level. */
@@ -69,7 +69,7 @@ export class ResolveCall extends Call {
   }
 
   /** Always true, because looking up a write's outcome is safe to repeat, like a write with an idempotency key. */
-  override get isNamed(): boolean {
+  override get isSafeToRepeat(): boolean {
     return true;
   }
 
@@ -78,10 +78,12 @@ export class ResolveCall extends Call {
   }
 
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
-    const [id, name] =
-      'name' in this.writeRef ? [clock.mint(nowMs), this.writeRef.name] : [this.writeRef.operation.id, null];
+    const [id, idempotencyKey] =
+      'idempotencyKey' in this.writeRef
+        ? [clock.mint(nowMs), this.writeRef.idempotencyKey]
+        : [this.writeRef.operation.id, null];
     const operation = makeOperation(id, 'consensus', LOOK_UP);
-    return { kind: 'mutate', key: this.key, level: this.level, operation, name, timeoutMs };
+    return { kind: 'mutate', key: this.key, level: this.level, operation, idempotencyKey, timeoutMs };
   }
 
   answer(reply: Reply): boolean {

@@ -2,7 +2,7 @@
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
 import type { Reply } from '../../core/requests/request.js';
-import { isPending, type Attempt, type AttemptChannel, type Call } from '../call.js';
+import { isPending, type CallAttempt, type AttemptChannel, type Call } from '../call.js';
 import type { RateWaits } from './rate-waits.js';
 
 /** A reply that takes less time than this says nothing about the link. */
@@ -21,7 +21,7 @@ export class SlowTransfers {
     private readonly waits: RateWaits,
   ) {}
 
-  replied({ call, channel, sentMs }: Attempt, reply: Reply, nowMs: number): void {
+  replied({ call, channel, sentMs }: CallAttempt, reply: Reply, nowMs: number): void {
     if (nowMs - sentMs < SLOW_MS || reply.kind === 'error') return;
     const bytes = reply.kind === 'value' ? (reply.value?.length ?? 0) : call.payloadBytes;
     if (bytes >= PROGRESS_BYTES_MIN) this.#slowReplyMs.set(channel, nowMs);

@@ -17,7 +17,7 @@ export interface Write {
   readonly level: Level;
   readonly form: Form;
   /** The idempotency key (docs/protocol.md rule 20), or null. */
-  readonly name: string | null;
+  readonly idempotencyKey: string | null;
   /** For a session write, the highest ballot that the session has seen for the key. */
   readonly above: Ballot | undefined;
   readonly reservation?: Reservation | undefined;
@@ -48,12 +48,12 @@ export function writeOf(
   { level, opId }: MutateOptions,
   defaults: Defaults,
 ): Write {
-  const name = opId === undefined ? null : checkName(opId);
-  if (!readsState(mutation) && name === null) {
+  const idempotencyKey = opId === undefined ? null : checkIdempotencyKey(opId);
+  if (!readsState(mutation) && idempotencyKey === null) {
     const chosen = level ?? defaults.level;
-    return { mutation, level: chosen, form: formOf(defaults.policy, chosen), name, above };
+    return { mutation, level: chosen, form: formOf(defaults.policy, chosen), idempotencyKey, above };
   }
-  return { mutation, level: majorityLevel(level, defaults.level), form: 'consensus', name, above };
+  return { mutation, level: majorityLevel(level, defaults.level), form: 'consensus', idempotencyKey, above };
 }
 
 /** Returns the level of a call that needs a majority. Throws INVALID_ARGUMENT if the call requests ONE. */
@@ -124,7 +124,7 @@ export function titleOf({ kind, expect }: Mutation): string {
   return expect === 'absent' ? 'create' : 'compare-and-set';
 }
 
-export function checkName(opId: unknown): string {
+export function checkIdempotencyKey(opId: unknown): string {
   if (typeof opId !== 'string') return refuse(`opId must be a string, not ${typeof opId}`);
   const problem = idempotencyKeyProblem(opId);
   return problem === undefined ? opId : refuse(problem);

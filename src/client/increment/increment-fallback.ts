@@ -38,17 +38,17 @@ export class IncrementFallback {
 
   async run(): Promise<IncrementResult> {
     const { opId } = this.options;
-    return opId === undefined || (await this.#bindOpId()) ? this.#update(false) : this.#replayNative(opId);
+    return opId === undefined || (await this.#bindIdempotencyKey()) ? this.#update(false) : this.#replayNative(opId);
   }
 
   /** Continues an increment whose `opId` was first used by the fallback. Throws `mismatch` for any other `opId`. */
   async resume(mismatch: FulcrumError): Promise<IncrementResult> {
-    if (keyProblem(markerKey(this.key)) === undefined && (await this.#bindOpId())) return this.#update(false);
+    if (keyProblem(markerKey(this.key)) === undefined && (await this.#bindIdempotencyKey())) return this.#update(false);
     throw mismatch;
   }
 
   /** Reserves the `opId` for the fallback. Returns false if a native increment or another write has it. */
-  async #bindOpId(): Promise<boolean> {
+  async #bindIdempotencyKey(): Promise<boolean> {
     const outcome = await this.#probe(markerKey(this.key)).catch((error: unknown) => {
       if (hasCode(error, 'CONDITION_FAILED', 'OP_MISMATCH')) return error;
       throw error;
@@ -69,11 +69,11 @@ export class IncrementFallback {
   }
 
   /** The lookup completes the idempotency record, and the probe checks that the record is this increment's. */
-  async #replayNative(name: string): Promise<IncrementResult> {
+  async #replayNative(idempotencyKey: string): Promise<IncrementResult> {
     const { key, deadlineMs } = this;
     const { dispatch } = this.deps;
     const { signal } = this.options;
-    await dispatch.lookUp(key, { name }, 'QUORUM', { signal }, deadlineMs);
+    await dispatch.lookUp(key, { idempotencyKey }, 'QUORUM', { signal }, deadlineMs);
     const { version, receipt } = await this.#probe(key);
     return this.recoverValue({ version, receipt: { ...receipt, operation: 'put' } });
   }

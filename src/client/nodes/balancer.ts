@@ -6,7 +6,7 @@ import type { NodeChannel } from './node-channel.js';
 import { RecentWrites } from './recent-writes.js';
 import { SlowStart } from './slow-start.js';
 import type { Random } from '../../ports/random.js';
-import type { Attempt, Call } from '../call.js';
+import type { CallAttempt, Call } from '../call.js';
 import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../resilience/picker.js';
 import { nodesIn, type Zones } from '../../core/placement/zones.js';
 
@@ -192,7 +192,7 @@ function firstOf(call: Call, replicas: readonly NodeChannel[], nowMs: number): N
 }
 
 function wasAsked(call: Call, pipe: NodeChannel): boolean {
-  for (let attempt: Attempt | null = call.last; attempt !== null; attempt = attempt.previous) {
+  for (let attempt: CallAttempt | null = call.last; attempt !== null; attempt = attempt.previous) {
     if (attempt.channel === pipe) return true;
   }
   return false;

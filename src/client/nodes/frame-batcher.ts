@@ -10,7 +10,7 @@
 import { FULL_FRAME_CALLS, LARGE_VALUE_BYTES, LINGER_FROM_CALLS } from '../../core/defaults.js';
 import { perLevel } from '../../core/level.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import type { Attempt, Call } from '../call.js';
+import type { CallAttempt, Call } from '../call.js';
 
 /** A batch is sent once it holds this many times as many calls as are still awaiting replies. */
 const QUEUED_TO_PENDING_RATIO = 8;
@@ -65,7 +65,7 @@ export class FrameBatcher {
   }
 
   /** Records an attempt that is about to be queued. The caller must call `ended` later. */
-  began({ call, previous, request }: Attempt): void {
+  began({ call, previous, request }: CallAttempt): void {
     const lane = this.#laneOf(call);
     if (lane.queued === 0) this.#waiting.push(lane);
     lane.open += 1;
@@ -82,7 +82,7 @@ export class FrameBatcher {
   }
 
   /** Records that an attempt was answered, lost or abandoned. */
-  ended({ call, sentMs }: Attempt, nowMs: number): void {
+  ended({ call, sentMs }: CallAttempt, nowMs: number): void {
     const lane = this.#laneOf(call);
     lane.open -= 1;
     this.#open -= 1;

@@ -12,7 +12,7 @@ import { supportsFeature } from '../../core/wire-version.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Hello, PipeReply } from '../../ports/pipe.js';
 import type { Random } from '../../ports/random.js';
-import type { Attempt, AttemptChannel } from '../call.js';
+import type { CallAttempt, AttemptChannel } from '../call.js';
 import type { ClockExchange } from '../cluster-clock.js';
 import type { Events } from '../events.js';
 import { isAuthFailure } from '../failures.js';
@@ -207,11 +207,11 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#connection?.close(reason);
   }
 
-  send(attempt: Attempt): void {
+  send(attempt: CallAttempt): void {
     this.#connection!.send(attempt);
   }
 
-  forget(attempt: Attempt): void {
+  forget(attempt: CallAttempt): void {
     this.#connection?.forget(attempt);
     if (this.#retired.size > 0) for (const connection of this.#retired) connection.forget(attempt);
   }

@@ -6,7 +6,7 @@ import { majority } from '../../core/level.js';
 import type { Policy } from '../../core/policy.js';
 import { Ring } from '../../core/placement/ring.js';
 import { Balancer, reportFailover, type BalancerOptions } from './balancer.js';
-import type { Attempt, Call, AttemptChannel } from '../call.js';
+import type { CallAttempt, Call, AttemptChannel } from '../call.js';
 import type { ClusterClock, ClockExchange } from '../cluster-clock.js';
 import * as failures from '../failures.js';
 import { InitialConnection } from './initial-connection.js';
@@ -175,7 +175,7 @@ export class NodePool implements NodeChannelOwner {
    * Deprioritizes a node for a while if its error shows that it cannot reach a majority. Returns true in that case if
    * another replica is available, so that the call can be retried immediately.
    */
-  recordCutOff({ call, channel }: Attempt, { code, ...error }: ErrorDetails, nowMs: number): boolean {
+  recordCutOff({ call, channel }: CallAttempt, { code, ...error }: ErrorDetails, nowMs: number): boolean {
     // Older nodes (wire version 8) omit the count of responding replicas while shutting down. Treat that as 0.
     const received = error.received ?? (code === 'UNAVAILABLE' ? 0 : undefined);
     const needed = majority(this.#ring.replicasOf(call.key).length);

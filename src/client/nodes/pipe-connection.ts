@@ -4,7 +4,7 @@ import { LINK_QUEUE_BYTES_MAX, PIPE_BEAT_MS, PIPE_LOST_AFTER_MS } from '../../co
 import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
-import type { Attempt, AttemptSink } from '../call.js';
+import type { CallAttempt, AttemptSink } from '../call.js';
 import type { ClockExchange } from '../cluster-clock.js';
 import { setConnectTimer } from './connect-timer.js';
 import { LivenessTracker, StaleCheck } from './heartbeat.js';
@@ -58,12 +58,12 @@ export const NO_OWNER: ConnectionOwner = {
 function ignore(): void {}
 
 export class PipeConnection implements PipeEvents {
-  readonly #unanswered = new IdTable<Attempt>();
+  readonly #unanswered = new IdTable<CallAttempt>();
   #pipe: Pipe | undefined;
   #phase: 'opening' | 'open' | 'closed' = 'opening';
   #startedMs = 0;
   #connectTimer: Timer | undefined;
-  #queue: Attempt[] = [];
+  #queue: CallAttempt[] = [];
   #congested = false;
   #nextId = 1;
   readonly #silence = new LivenessTracker();
@@ -146,14 +146,14 @@ export class PipeConnection implements PipeEvents {
   }
 
   /** Queues the attempt for the next frame. */
-  send(attempt: Attempt): void {
+  send(attempt: CallAttempt): void {
     attempt.id = this.#nextId;
     this.#nextId += 1;
     if (this.#queue.push(attempt) === 1) this.deps.linger.whenDue(this.#flush);
     this.deps.linger.joined();
   }
 
-  forget(attempt: Attempt): void {
+  forget(attempt: CallAttempt): void {
     if (this.#unanswered.get(attempt.id) === attempt) this.#unanswered.delete(attempt.id);
     this.#closeIfIdle();
   }
@@ -261,7 +261,7 @@ export class PipeConnection implements PipeEvents {
       this.close(new Error('the connection was drained'));
   }
 
-  #transmit(pipe: Pipe, batch: readonly Attempt[], sentMs: number): void {
+  #transmit(pipe: Pipe, batch: readonly CallAttempt[], sentMs: number): void {
     for (const attempt of batch) {
       attempt.sentMs = sentMs;
       this.#unanswered.add(attempt.id, attempt);
@@ -302,6 +302,6 @@ export class PipeConnection implements PipeEvents {
   }
 }
 
-function isWanted({ call }: Attempt): boolean {
+function isWanted({ call }: CallAttempt): boolean {
   return call.phase === 'asked';
 }

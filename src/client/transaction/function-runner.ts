@@ -3,7 +3,7 @@ import { checkOptions } from '../../core/options/option-names.js';
 import type { CallStacks } from '../../ports/call-stacks.js';
 import { Aborts } from '../calls/aborts.js';
 import { checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
-import { checkName } from '../calls/writes.js';
+import { checkIdempotencyKey } from '../calls/writes.js';
 import * as failures from '../failures.js';
 import { checkAttempts } from '../update/retry-limits.js';
 import { ContendedKeys } from './contended-keys.js';
@@ -11,7 +11,7 @@ import { DirectWrites, WatchedFunction } from './direct-writes.js';
 import { PendingTransaction, type TransactionContext, type TransactionPlan } from './pending-transaction.js';
 import { TRANSACTION, type TransactionOptions } from './types.js';
 
-const UNSENT = { title: 'transaction', mutates: true, isNamed: false, unresolved: 0 };
+const UNSENT = { title: 'transaction', mutates: true, isSafeToRepeat: false, unresolved: 0 };
 
 export class FunctionRunner {
   readonly #context: TransactionContext;
@@ -73,7 +73,7 @@ export class FunctionRunner {
       run,
       timeoutMs: checkTimeout('timeoutMs', timeoutMs),
       attemptsMax: checkAttempts(attempts),
-      opId: opId === undefined ? undefined : checkName(opId),
+      opId: opId === undefined ? undefined : checkIdempotencyKey(opId),
       signal: signalOf(options),
     };
   }

@@ -17,7 +17,7 @@ import type { Dispatch, TransactionRequest } from '../calls/dispatch.js';
 import type { Engine } from '../calls/engine.js';
 import { RESOLVE } from '../calls/options.js';
 import { checkKey, refuse, signalOf } from '../calls/settings.js';
-import { checkName } from '../calls/writes.js';
+import { checkIdempotencyKey } from '../calls/writes.js';
 import { isHealthy } from '../nodes/node-health.js';
 import { toGetResult, toReceipt, type GetResult } from '../results.js';
 import { SlotCall } from './slot-call.js';
@@ -117,8 +117,12 @@ export class RequestSender {
     const transaction = transactionOf(action, items);
     const problem = transactionProblem(transaction);
     if (problem !== undefined) refuse(problem);
-    const name = opId === undefined ? null : checkName(opId);
-    return { transaction, name, slot: this.#slots.next(this.deps.engine.nodes.ring, transaction, name) };
+    const idempotencyKey = opId === undefined ? null : checkIdempotencyKey(opId);
+    return {
+      transaction,
+      idempotencyKey,
+      slot: this.#slots.next(this.deps.engine.nodes.ring, transaction, idempotencyKey),
+    };
   }
 
   #send(request: TransactionRequest, options: SnapshotOptions): Promise<Reply> {

@@ -37,8 +37,8 @@ export class SlotCall extends Call {
     if (action === 'resolve') this.traffic = 'outcome';
   }
 
-  override get isNamed(): boolean {
-    return this.asked.name !== null || this.asked.id !== undefined;
+  override get isSafeToRepeat(): boolean {
+    return this.asked.idempotencyKey !== null || this.asked.id !== undefined;
   }
 
   override get waitsAtPrimary(): boolean {
@@ -81,10 +81,10 @@ export class SlotCall extends Call {
   }
 
   request(attemptMs: number, nowMs: number, clock: ClusterClock): Request {
-    const { transaction, name, id, hasFirstReads } = this.asked;
+    const { transaction, idempotencyKey, id, hasFirstReads } = this.asked;
     const timeoutMs = this.mutates ? Math.min(attemptMs, nodeTimeMs(this.deadlineMs - nowMs)) : attemptMs;
     const operation = (this.#operation ??= makeOperation(id ?? clock.mint(nowMs), 'consensus', transaction));
-    const request = { kind: 'mutate', key: this.key, level: this.level, operation, name, timeoutMs } as const;
+    const request = { kind: 'mutate', key: this.key, level: this.level, operation, idempotencyKey, timeoutMs } as const;
     return hasFirstReads === true ? { ...request, hasFirstReads } : request;
   }
 
@@ -100,8 +100,8 @@ export class SlotCall extends Call {
       const message = `the reads of the ${this.title} were not confirmed. Nothing was written by this call; try again`;
       return this.waiter.reject(retryableRefusal('TIMEOUT', message));
     }
-    const { name, slot } = this.asked;
-    const operation = name ?? (this.#operation && formatTransactionHandle({ slot, id: this.#operation.id }));
+    const { idempotencyKey, slot } = this.asked;
+    const operation = idempotencyKey ?? (this.#operation && formatTransactionHandle({ slot, id: this.#operation.id }));
     this.waiter.reject(new FulcrumError({ ...error.toJSON(), operation }, { cause: error.cause }));
   }
 

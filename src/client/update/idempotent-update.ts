@@ -20,7 +20,7 @@ import type { Resolution } from '../calls/resolve.js';
 import { refuse } from '../calls/settings.js';
 import type { MutateResult } from '../results.js';
 import { unusedVersion, type KeyRequests, type UpdateContext } from './key-requests.js';
-import { earlierOutcomeUnknown, hasCode, opIdUnavailable } from './update-errors.js';
+import { earlierOutcomeUnknown, hasCode, idempotencyKeyUnavailable } from './update-errors.js';
 
 /**
  * Returns the auxiliary key used to track idempotent updates of `key`. It starts with `key`, so the same prefix
@@ -34,7 +34,7 @@ export function markerKey(key: string): string {
  * Derives the idempotency key for attempt number `slot` of an update. The opId is hashed to stay within the length
  * limit.
  */
-function slotName(seal: CursorSigner, opId: string, slot: number): string {
+function slotIdempotencyKey(seal: CursorSigner, opId: string, slot: number): string {
   return `update/${seal.toText(seal.mac('fulcrum-update', new TextEncoder().encode(opId)))}/${slot}`;
 }
 
@@ -65,7 +65,7 @@ export class IdempotentUpdate {
   /** Flags the opId as that of an update. This does not depend on the key's value, so it can run ahead of the write. */
   async mark(requests: KeyRequests): Promise<void> {
     if ((await this.#outcome(requests, this.opId, markerKey(this.key))) !== undefined) {
-      throw opIdUnavailable(this.key, this.opId);
+      throw idempotencyKeyUnavailable(this.key, this.opId);
     }
     this.#isMarked = true;
   }
@@ -77,14 +77,14 @@ export class IdempotentUpdate {
   async write(requests: KeyRequests, mutation: Mutation): Promise<AppliedSlot> {
     if (!this.#isMarked) await this.mark(requests);
     for (; ; this.#slot += 1) {
-      const name = slotName(this.context.seal, this.opId, this.#slot);
+      const idempotencyKey = slotIdempotencyKey(this.context.seal, this.opId, this.#slot);
       try {
-        return { result: await requests.write(mutation, name), isOwnValue: true };
+        return { result: await requests.write(mutation, idempotencyKey), isOwnValue: true };
       } catch (error) {
         if (hasCode(error, 'CONDITION_FAILED')) this.#slot += 1;
-        if (!hasCode(error, 'OP_MISMATCH')) throw this.#withOpId(error);
+        if (!hasCode(error, 'OP_MISMATCH')) throw this.#withIdempotencyKey(error);
       }
-      const result = await this.#outcome(requests, name, this.key);
+      const result = await this.#outcome(requests, idempotencyKey, this.key);
       if (result !== undefined) return { result, isOwnValue: false };
     }
   }
@@ -102,12 +102,12 @@ export class IdempotentUpdate {
     }
   }
 
-  /** Returns the write that was applied with the idempotency key `name`, or undefined if none ever will be. */
-  async #outcome(requests: KeyRequests, name: string, key: string): Promise<MutateResult | undefined> {
-    const found = await requests.lookUp({ name }, key).catch((error: unknown) => {
-      if (hasCode(error, 'OP_MISMATCH')) throw opIdUnavailable(this.key, this.opId);
+  /** Returns the write that was applied with `idempotencyKey`, or undefined if none ever will be. */
+  async #outcome(requests: KeyRequests, idempotencyKey: string, key: string): Promise<MutateResult | undefined> {
+    const found = await requests.lookUp({ idempotencyKey }, key).catch((error: unknown) => {
+      if (hasCode(error, 'OP_MISMATCH')) throw idempotencyKeyUnavailable(this.key, this.opId);
       if (!(error instanceof FulcrumError) || error.definite || error.code === 'LEVEL_NOT_MET')
-        throw this.#withOpId(error);
+        throw this.#withIdempotencyKey(error);
       return error;
     });
     if (!(found instanceof FulcrumError)) return { ...found, receipt: { ...found.receipt, operation: 'put' } };
@@ -116,38 +116,38 @@ export class IdempotentUpdate {
   }
 
   /** Replaces the internal per-attempt ID in `error.operation` with the caller's opId, which `client.resolve` needs. */
-  #withOpId(error: unknown): unknown {
+  #withIdempotencyKey(error: unknown): unknown {
     if (!(error instanceof FulcrumError) || error.definite) return error;
     return new FulcrumError({ ...error.toJSON(), operation: this.opId }, { cause: error.cause });
   }
 }
 
-/** Determines the outcome of the write or update with this `opId`. `resolveName` looks up a single idempotency key. */
-export async function resolveOpId(
+/** Determines the outcome of the write or update with this `opId`. `resolveOne` looks up a single idempotency key. */
+export async function resolveIdempotencyKey(
   seal: CursorSigner,
   key: string,
   opId: string,
-  resolveName: (key: string, name: string) => Promise<Resolution>,
+  resolveOne: (key: string, idempotencyKey: string) => Promise<Resolution>,
 ): Promise<Resolution> {
   const marker = markerKey(key);
   try {
-    return await resolveName(key, opId);
+    return await resolveOne(key, opId);
   } catch (error) {
     if (!hasCode(error, 'OP_MISMATCH') || keyProblem(marker) !== undefined) throw error;
-    const marked = await resolveName(marker, opId);
+    const marked = await resolveOne(marker, opId);
     if (marked.outcome === 'applied') throw error;
     if (marked.outcome === 'unknown') return { ...marked, key };
   }
   for (let slot = 0; ; slot += 1) {
-    const name = slotName(seal, opId, slot);
+    const idempotencyKey = slotIdempotencyKey(seal, opId, slot);
     try {
       // If this attempt's idempotency key is unused, the lookup reserves it, which blocks all further attempts of the
       // update.
-      return { ...(await resolveName(marker, name)), key };
+      return { ...(await resolveOne(marker, idempotencyKey)), key };
     } catch (error) {
       if (!hasCode(error, 'OP_MISMATCH')) throw error;
     }
-    const resolution = await resolveName(key, name);
+    const resolution = await resolveOne(key, idempotencyKey);
     if (resolution.outcome !== 'notApplied') return resolution;
   }
 }

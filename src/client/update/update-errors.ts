@@ -47,20 +47,20 @@ export function interruptedInFlight(
   key: string,
   interruption: FulcrumError,
   operation: string | undefined,
-  hasOpId: boolean,
+  hasIdempotencyKey: boolean,
 ): FulcrumError {
   const isAbort = interruption.code === 'ABORTED';
   const message =
     `${title(key)} ${isAbort ? 'was aborted by its caller' : 'ran out of time'} after its write was sent. It may have been applied; ` +
-    (hasOpId ? 'send it again with the same opId' : 'call client.resolve(key, error.operation) to find out');
+    (hasIdempotencyKey ? 'send it again with the same opId' : 'call client.resolve(key, error.operation) to find out');
   const code = isAbort ? 'ABORTED' : 'OUTCOME_UNKNOWN';
   return new FulcrumError(
-    { code, message, definite: false, retryable: hasOpId && !isAbort, operation },
+    { code, message, definite: false, retryable: hasIdempotencyKey && !isAbort, operation },
     { cause: interruption.cause },
   );
 }
 
-export function opIdUnavailable(key: string, opId: string): FulcrumError {
+export function idempotencyKeyUnavailable(key: string, opId: string): FulcrumError {
   const message =
     `${title(key)} was refused: opId ${JSON.stringify(opId)} was used by another user, for another key or for ` +
     'another kind of write, or was resolved as not applied. Nothing was written; use a new opId';

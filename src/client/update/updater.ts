@@ -3,7 +3,7 @@ import { checkOptions } from '../../core/options/option-names.js';
 import { Aborts } from '../calls/aborts.js';
 import { UPDATE, type UpdateOptions } from '../calls/options.js';
 import { checkKey, checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
-import { checkName, checkTtl, majorityLevel } from '../calls/writes.js';
+import { checkIdempotencyKey, checkTtl, majorityLevel } from '../calls/writes.js';
 import { Contention } from './contention.js';
 import { IdempotentUpdate } from './idempotent-update.js';
 import type { UpdateContext } from './key-requests.js';
@@ -67,7 +67,7 @@ export class Updater {
       timeoutMs: checkTimeout('timeoutMs', timeoutMs),
       attemptsMax: checkAttempts(attempts),
       ttlMs: ttlMs === undefined ? undefined : checkTtl(ttlMs),
-      idempotent: opId === undefined ? undefined : new IdempotentUpdate(this.context, key, checkName(opId)),
+      idempotent: opId === undefined ? undefined : new IdempotentUpdate(this.context, key, checkIdempotencyKey(opId)),
     };
   }
 }

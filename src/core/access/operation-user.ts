@@ -19,7 +19,7 @@ interface Sender {
 
 /** Returns the request unchanged unless it has an idempotency key and an authenticated sender. */
 export function attributedTo(request: Request, sender: Sender | undefined): Request {
-  if (request.kind !== 'mutate' || request.name === null) return request;
+  if (request.kind !== 'mutate' || request.idempotencyKey === null) return request;
   if (sender === undefined || sender.isUnverified === true) return request;
   const { operation } = request;
   return { ...request, operation: { ...operation, id: { ...operation.id, node: labelOf(sender.name) } } };

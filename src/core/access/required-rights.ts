@@ -51,5 +51,5 @@ export function findInKeyUses<T>(
 export function needsAnyWriteRight(request: GetRequest | MutateRequest): boolean {
   if (request.kind === 'get') return false;
   const { mutation } = request.operation;
-  return mutation.kind === 'transaction' && (request.name !== null || mutation.action === 'resolve');
+  return mutation.kind === 'transaction' && (request.idempotencyKey !== null || mutation.action === 'resolve');
 }

@@ -14,7 +14,7 @@ import type { CounterFailure, CounterResult } from '../register/counter.js';
 export const RESERVED_PREFIX = '\u0000';
 const CLAIM_PREFIX = `${RESERVED_PREFIX}claim/`;
 
-const OPERATION_NAME_LENGTH_MAX = 255;
+const IDEMPOTENCY_KEY_LENGTH_MAX = 255;
 
 export interface RecordedOutcome {
   /** False if the write's condition failed. */
@@ -57,8 +57,8 @@ export function otherAttempts(
   return attempts.filter((id) => id !== attempt);
 }
 
-export function idempotencyRecordKey(name: string): string {
-  return CLAIM_PREFIX + name;
+export function idempotencyRecordKey(idempotencyKey: string): string {
+  return CLAIM_PREFIX + idempotencyKey;
 }
 
 export function isIdempotencyRecordKey(key: string): boolean {
@@ -70,11 +70,11 @@ export function isReserved(key: string): boolean {
 }
 
 /** Returns an error message if the idempotency key is invalid. */
-export function idempotencyKeyProblem(name: string): string | undefined {
-  if (name.length === 0 || name.length > OPERATION_NAME_LENGTH_MAX) {
-    return `an operation id must have 1 to ${OPERATION_NAME_LENGTH_MAX} characters; this one has ${name.length}`;
+export function idempotencyKeyProblem(idempotencyKey: string): string | undefined {
+  if (idempotencyKey.length === 0 || idempotencyKey.length > IDEMPOTENCY_KEY_LENGTH_MAX) {
+    return `an operation id must have 1 to ${IDEMPOTENCY_KEY_LENGTH_MAX} characters; this one has ${idempotencyKey.length}`;
   }
-  return name.isWellFormed()
+  return idempotencyKey.isWellFormed()
     ? undefined
     : 'an operation id must be valid Unicode: this one holds half of a surrogate pair';
 }

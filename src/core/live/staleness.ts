@@ -16,7 +16,7 @@ export interface HeldVersion {
   /** When the latest write was requested. Default: the version's time, which an owner's later writes do not advance. */
   readonly writtenAt?: Micros | undefined;
   /** True if the value comes from a last-writer-wins write, whose ballot is its timestamp. */
-  readonly weak: boolean;
+  readonly lww: boolean;
   /** True if the key was deleted, has expired or was never written. */
   readonly isAbsent: boolean;
 }
@@ -64,12 +64,12 @@ export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Stal
     (one) => isMintedBelow(answer.accepted, one.accepted) && !sameVersion(one.version, answer.version),
   );
   const isChosen = later.length >= majority(known.replicas);
-  const certain = later.filter((one) => (isChosen || one.weak) && completedBeforeRead(one, known));
+  const certain = later.filter((one) => (isChosen || one.lww) && completedBeforeRead(one, known));
   if (certain.length === 0) return undefined;
   return {
     versions: 1,
     ms: msSince(
-      certain.filter(({ weak }) => weak).map(({ version }) => version.time),
+      certain.filter(({ lww }) => lww).map(({ version }) => version.time),
       begunAt,
     ),
   };
@@ -77,11 +77,11 @@ export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Stal
 
 /** The replicas are queried after the read, so they may hold writes that were concurrent with it. */
 function completedBeforeRead(
-  { version, weak, writtenAt = 0 }: HeldVersion,
+  { version, lww, writtenAt = 0 }: HeldVersion,
   { begunAt, acknowledged }: StalenessEvidence,
 ): boolean {
   if (acknowledged.some((write) => write.at > begunAt && sameVersion(write.version, version))) return false;
-  return Math.max(version.time, writtenAt) <= begunAt - (weak ? IN_FLIGHT_MICROS : CONSENSUS_IN_FLIGHT_MICROS);
+  return Math.max(version.time, writtenAt) <= begunAt - (lww ? IN_FLIGHT_MICROS : CONSENSUS_IN_FLIGHT_MICROS);
 }
 
 export function newestOf<H extends HeldVersion>(held: readonly H[]): H {

@@ -21,8 +21,7 @@ interface Attempts {
  * restart asks for an assigned id. The others keep their own, because older nodes assign none.
  */
 export function attemptsAfter(restarts: number, operation: Operation): Attempts {
-  if (restarts === 0 || restarts % 2 === 1 || operation.form === 'latency')
-    return { first: operation, later: operation };
+  if (restarts === 0 || restarts % 2 === 1 || operation.form === 'lww') return { first: operation, later: operation };
   return { first: withPlaceholder(operation, UNASSIGNED), later: withPlaceholder(operation, UNTRACEABLE) };
 }
 

@@ -25,7 +25,7 @@ export function counterEntry({ opTime, version }: WindowEntry, result: CounterRe
     fingerprint: magnitude % LOW_RANGE,
     applied: false,
     existed: false,
-    weak: false,
+    afterLww: false,
     version,
   };
 }

@@ -44,7 +44,7 @@ export function revertsValue(damaged: ReplicaRecord, { state }: ReplicaRecord): 
 }
 
 function withoutContent(state: State, windowFloor: number, damaged: boolean): State {
-  const { version, encoding, expiresAt, owner, blind, weak, intent } = state;
+  const { version, encoding, expiresAt, owner, blind, lww, intent } = state;
   return new State({
     version,
     value: state.hasValue ? NO_BYTES : null,
@@ -52,7 +52,7 @@ function withoutContent(state: State, windowFloor: number, damaged: boolean): St
     expiresAt,
     owner,
     blind,
-    weak,
+    lww,
     window: OpWindow.EMPTY,
     windowFloor,
     intent: intent?.write?.value == null ? intent : { ...intent, write: { ...intent.write, value: NO_BYTES } },

@@ -15,7 +15,7 @@ export interface AttemptId {
 }
 
 /** One try at a transaction by one coordinator. */
-export interface Attempt extends AttemptId {
+export interface TransactionAttempt extends AttemptId {
   readonly slot: number;
   /** The attempt can commit only while the slot's generation is at most this. */
   readonly generation: number;
@@ -31,7 +31,7 @@ export interface PendingWrite {
 
 /** A transaction's lock on a key. It is stored beside the key's unchanged value. */
 export interface Intent {
-  readonly attempt: Attempt;
+  readonly attempt: TransactionAttempt;
   /** How long a request waits for the release before it recovers the intent (rule T7). */
   readonly holdMs: number;
   readonly recoverAt: Micros;

@@ -29,7 +29,7 @@ export type Outcome =
        * True if the previous value was written by last-writer-wins, so this outcome cannot be reported as linearizable
        * (rule 12).
        */
-      readonly weak: boolean;
+      readonly afterLww: boolean;
       /** True if the operation is a retry and this is the recorded outcome of an earlier attempt. */
       readonly replayed: boolean;
       /** True for an LWW write that was skipped because a later operation was already applied. */
@@ -98,7 +98,7 @@ export function applyOperations(base: State, operations: readonly Operation[], c
     changed ||= known === undefined;
     // A last-writer-wins write takes its version from its operation id, so the version is the same if it is retried
     // through consensus.
-    const version = op.form === 'latency' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
+    const version = op.form === 'lww' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
     outcomes[index] = known ?? applyOne(draft, op, version, context);
     if (known === undefined && op.retention !== undefined) retain(draft, op, outcomes[index] as Decided, context.now);
   }
@@ -117,7 +117,7 @@ export function lwwState(op: Operation): State {
       fingerprint: op.fingerprint,
       applied: true,
       existed: false,
-      weak: true,
+      afterLww: true,
       version,
     },
     1,
@@ -130,7 +130,7 @@ export function lwwState(op: Operation): State {
     expiresAt: expiryOf(op),
     owner: null,
     blind: true,
-    weak: true,
+    lww: true,
     window,
     windowFloor: op.id.time,
   });
@@ -173,14 +173,14 @@ function outcomeBeforeWindow({ retained, windowFloor: floor }: Draft, op: Operat
 
 function replayOf(op: Operation, entry: WindowEntry, counter: CounterResult | undefined): Outcome {
   if (entry.fingerprint !== op.fingerprint && !isLookUp(op.mutation)) return { kind: 'op-mismatch' };
-  const { applied, version, existed, weak } = entry;
-  const outcome: Decided = { kind: applied ? 'applied' : 'mismatch', version, existed, weak, replayed: true };
+  const { applied, version, existed, afterLww } = entry;
+  const outcome: Decided = { kind: applied ? 'applied' : 'mismatch', version, existed, afterLww, replayed: true };
   return counter === undefined ? outcome : { ...outcome, counter };
 }
 
 /** Rule 20f. */
 function retain(draft: Draft, { id, fingerprint, retention }: Operation, outcome: Decided, now: Micros): void {
-  const { kind, existed, weak, version, counter } = outcome;
+  const { kind, existed, afterLww, version, counter } = outcome;
   const { idempotencyKey, recorder } = retention!;
   const entry = {
     opTime: id.time,
@@ -188,7 +188,7 @@ function retain(draft: Draft, { id, fingerprint, retention }: Operation, outcome
     fingerprint,
     applied: kind === 'applied',
     existed,
-    weak,
+    afterLww,
     version,
     counter,
     idempotencyKey,
@@ -203,11 +203,18 @@ function retain(draft: Draft, { id, fingerprint, retention }: Operation, outcome
  * a fast clock, so it counts as later only if the same process created both operations.
  */
 function supersededOutcome({ window }: Draft, { form, id }: Operation, now: Micros): Outcome | undefined {
-  if (form !== 'latency') return undefined;
+  if (form !== 'lww') return undefined;
   const isLater = ({ applied, opTime, opIncarnation }: WindowEntry): boolean =>
     applied && opTime > id.time && (opTime <= now || opIncarnation === id.incarnation);
   if (!window.entries().some(isLater)) return undefined;
-  return { kind: 'applied', version: versionOf(id, 0), existed: false, weak: false, replayed: false, superseded: true };
+  return {
+    kind: 'applied',
+    version: versionOf(id, 0),
+    existed: false,
+    afterLww: false,
+    replayed: false,
+    superseded: true,
+  };
 }
 
 function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyContext): Outcome {
@@ -217,17 +224,17 @@ function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyC
   if (op.mutation.kind === 'increment') return applyIncrement(draft, op, op.mutation, version, context);
   const existed = draft.value !== null;
   const applied = holds(draft, op.mutation);
-  const weak = draft.weak;
+  const afterLww = draft.lww;
   if (applied) {
     const { mutation } = op;
     draft.value = mutation.kind === 'put' ? mutation.value : null;
     draft.encoding = mutation.kind === 'put' ? mutation.encoding : 'bytes';
     if (!keepsExpiry(op.mutation)) draft.expiresAt = expiryOf(op);
     draft.version = version;
-    draft.weak = false;
+    draft.lww = false;
   }
-  record(draft, op, { applied, existed, weak }, context);
-  return { kind: applied ? 'applied' : 'mismatch', version: draft.version, existed, weak, replayed: false };
+  record(draft, op, { applied, existed, afterLww }, context);
+  return { kind: applied ? 'applied' : 'mismatch', version: draft.version, existed, afterLww, replayed: false };
 }
 
 /** Rule 15: a mutation that finds the value expired writes the tombstone too, also when its own condition fails. */
@@ -251,10 +258,17 @@ function applyLock(draft: Draft, lock: Lock, stamp: Version, now: Micros): Outco
       else draft.intent = { attempt, holdMs, recoverAt, stamp, write };
     }
   }
-  const { intent, weak } = draft;
+  const { intent, lww: afterLww } = draft;
   const version = intent === null || lock.write === null ? draft.version : intent.stamp;
   const kind = intent === null ? 'mismatch' : 'applied';
-  const outcome: Decided = { kind, version, existed: draft.value !== null, weak, replayed: false, keepsValue: true };
+  const outcome: Decided = {
+    kind,
+    version,
+    existed: draft.value !== null,
+    afterLww,
+    replayed: false,
+    keepsValue: true,
+  };
   return isAddition(lock.write) ? { ...outcome, counter: failure ?? pendingSum(intent?.write) } : outcome;
 }
 
@@ -273,20 +287,20 @@ function pendingSum(write: PendingWrite | null | undefined): number | undefined 
 
 /** Rule T2. */
 function applyRelease(draft: Draft, op: Operation, release: Release, version: Version, context: ApplyContext): Outcome {
-  const { intent, weak } = draft;
+  const { intent, lww: afterLww } = draft;
   const existed = draft.value !== null;
   const isHeld = intent !== null && sameAttempt(intent.attempt, release.attempt);
   if (isHeld) draft.intent = null;
   const write = isHeld && release.stamp !== null && sameVersion(release.stamp, intent.stamp) ? intent.write : null;
   if (write === null)
-    return { kind: 'applied', version: draft.version, existed, weak, replayed: false, keepsValue: true };
+    return { kind: 'applied', version: draft.version, existed, afterLww, replayed: false, keepsValue: true };
   draft.value = write.value;
   draft.encoding = write.value === null ? 'bytes' : write.encoding;
   draft.expiresAt = write.value === null ? 0 : write.expiresAt;
   draft.version = version;
-  draft.weak = false;
-  record(draft, op, { applied: true, existed, weak }, context);
-  return { kind: 'applied', version, existed, weak, replayed: false };
+  draft.lww = false;
+  record(draft, op, { applied: true, existed, afterLww }, context);
+  return { kind: 'applied', version, existed, afterLww, replayed: false };
 }
 
 function applyIncrement(
@@ -296,13 +310,13 @@ function applyIncrement(
   version: Version,
   context: ApplyContext,
 ): Outcome {
-  const { weak } = draft;
+  const { lww: afterLww } = draft;
   const existed = draft.value !== null;
   const result = addTo(draft, increment);
   const applied = typeof result !== 'string';
   if (applied) {
     if (!existed) draft.expiresAt = expiryOf(op);
-    Object.assign(draft, result.stored, { version, weak: false });
+    Object.assign(draft, result.stored, { version, lww: false });
   }
   const counter = applied ? result.sum : result;
   const { id, fingerprint } = op;
@@ -312,7 +326,7 @@ function applyIncrement(
     fingerprint,
     applied,
     existed,
-    weak,
+    afterLww,
     version: draft.version,
   };
   // An increment takes two entries, so the limit doubles. The first append leaves space for the second.
@@ -320,7 +334,14 @@ function applyIncrement(
   const second = first.window.append(counterEntry(entry, counter), 2 * context.windowSize, 0);
   draft.window = second.window;
   draft.windowFloor = Math.max(first.forgotten, second.forgotten, draft.windowFloor);
-  return { kind: applied ? 'applied' : 'mismatch', counter, version: draft.version, existed, weak, replayed: false };
+  return {
+    kind: applied ? 'applied' : 'mismatch',
+    counter,
+    version: draft.version,
+    existed,
+    afterLww,
+    replayed: false,
+  };
 }
 
 function keepsExpiry(mutation: Mutation): boolean {
@@ -336,13 +357,13 @@ function holds(draft: Draft, { expect }: Mutation): boolean {
 function record(
   draft: Draft,
   op: Operation,
-  result: Pick<WindowEntry, 'applied' | 'existed' | 'weak'>,
+  result: Pick<WindowEntry, 'applied' | 'existed' | 'afterLww'>,
   context: ApplyContext,
 ): void {
   const { id, fingerprint } = op;
-  const { applied, existed, weak } = result;
+  const { applied, existed, afterLww } = result;
   const { window, forgotten } = draft.window.append(
-    { opTime: id.time, opIncarnation: id.incarnation, fingerprint, applied, existed, weak, version: draft.version },
+    { opTime: id.time, opIncarnation: id.incarnation, fingerprint, applied, existed, afterLww, version: draft.version },
     context.windowSize,
     context.now - context.lifetime,
   );
@@ -359,7 +380,7 @@ function draftOf(base: State, owner: ProcessId | null, retained: RetainedOutcome
     expiresAt: base.expiresAt,
     owner,
     blind: base.blind,
-    weak: base.weak,
+    lww: base.lww,
     window: base.window,
     windowFloor: base.windowFloor,
     retained,

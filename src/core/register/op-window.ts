@@ -41,7 +41,7 @@ export interface WindowEntry {
   /** Whether the key had a value before. */
   readonly existed: boolean;
   /** True if the outcome depends on a last-writer-wins write, so it cannot be reported as linearizable (rule 12). */
-  readonly weak: boolean;
+  readonly afterLww: boolean;
   /** The version that the operation created or, if its condition failed, the key's version at that time. */
   readonly version: Version;
 }
@@ -66,8 +66,8 @@ const ENTRY_BYTES = 21;
 
 const APPLIED = 1;
 const EXISTED = 2;
-const WEAK = 4;
-const KNOWN_FLAGS = APPLIED | EXISTED | WEAK;
+const AFTER_LWW = 4;
+const KNOWN_FLAGS = APPLIED | EXISTED | AFTER_LWW;
 
 /**
  * The maximum entries in a deduplication window. Entries refer to lookup tables by one-byte indexes, which limits their
@@ -263,7 +263,8 @@ function writeEntry(bytes: Uint8Array, entry: WindowEntry, process: number, orig
   putIncarnation(bytes, originAt(bytes, origin) + TIME_BYTES, version.incarnation);
   writeUint64(bytes, at, entry.opTime);
   writeUint32(bytes, at + FINGERPRINT_AT, entry.fingerprint);
-  bytes[at + FLAGS_AT] = (entry.applied ? APPLIED : 0) | (entry.existed ? EXISTED : 0) | (entry.weak ? WEAK : 0);
+  bytes[at + FLAGS_AT] =
+    (entry.applied ? APPLIED : 0) | (entry.existed ? EXISTED : 0) | (entry.afterLww ? AFTER_LWW : 0);
   bytes[at + PROCESS_AT] = process;
   bytes[at + ORIGIN_AT] = origin;
   writeUint32(bytes, at + SUB_AT, version.sub);
@@ -278,7 +279,7 @@ function entryAt(bytes: Uint8Array, at: number): WindowEntry {
     fingerprint: readUint32(bytes, at + FINGERPRINT_AT),
     applied: (flags & APPLIED) !== 0,
     existed: (flags & EXISTED) !== 0,
-    weak: (flags & WEAK) !== 0,
+    afterLww: (flags & AFTER_LWW) !== 0,
     version: versionAt(bytes, at),
   };
 }

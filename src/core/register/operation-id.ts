@@ -11,7 +11,7 @@ export interface OperationIdentity {
   readonly form: Form;
 }
 
-const FORM_LETTERS: Readonly<Record<Form, string>> = { consensus: 'c', blind: 'b', latency: 'l' };
+const FORM_LETTERS: Readonly<Record<Form, string>> = { consensus: 'c', blind: 'b', lww: 'l' };
 const HANDLE = /^op:([0-9a-f]{8})\.(.*)$/s;
 const HANDLE_PREFIX = 'op:';
 

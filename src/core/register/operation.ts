@@ -79,13 +79,13 @@ export const KEEP_EXPIRY = -1;
  * How an operation is replicated. Fixed when the operation is created.
  *
  * - `consensus`: decided by a majority, or not applied.
- * - `latency`: a last-writer-wins write, with the operation id as its ballot (docs/protocol.md rule 11).
+ * - `lww`: a last-writer-wins write, with the operation id as its ballot (docs/protocol.md rule 11).
  * - `blind`: consensus if a majority is reachable, otherwise a degraded last-writer-wins write.
  *
  * A `blind` operation must not be committed under a ballot below its id, or a degraded copy could apply it again (rule
  * 6a). It therefore rarely takes the owner path. Rule 8 explains why it does not skip the prepare round instead.
  */
-export type Form = 'consensus' | 'blind' | 'latency';
+export type Form = 'consensus' | 'blind' | 'lww';
 
 export interface Operation {
   /** The unique operation id: its creation time and creating process, in the form of a ballot. */

@@ -51,7 +51,7 @@ const KEY_AT = 62;
 
 const APPLIED = 1;
 const EXISTED = 2;
-const WEAK = 4;
+const AFTER_LWW = 4;
 const COUNTER_TAGS = [undefined, 'positive', 'negative', ...COUNTER_FAILURES] as const;
 
 const NO_BYTES = new Uint8Array(0);
@@ -184,7 +184,8 @@ function writeEntry(bytes: Uint8Array, at: number, entry: RetainedOutcome): void
   putIncarnation(bytes, at + INCARNATION_AT, entry.opIncarnation);
   putIncarnation(bytes, at + RECORDER_AT, entry.recorder);
   writeUint32(bytes, at + FINGERPRINT_AT, entry.fingerprint);
-  bytes[at + FLAGS_AT] = (entry.applied ? APPLIED : 0) | (entry.existed ? EXISTED : 0) | (entry.weak ? WEAK : 0);
+  bytes[at + FLAGS_AT] =
+    (entry.applied ? APPLIED : 0) | (entry.existed ? EXISTED : 0) | (entry.afterLww ? AFTER_LWW : 0);
   writeUint64(bytes, at + VERSION_AT, version.time);
   putIncarnation(bytes, at + VERSION_AT + 8, version.incarnation);
   writeUint32(bytes, at + VERSION_AT + 16, version.sub);
@@ -206,7 +207,7 @@ function entryAt(bytes: Uint8Array, at: number): RetainedOutcome {
     fingerprint: readUint32(bytes, at + FINGERPRINT_AT),
     applied: (flags & APPLIED) !== 0,
     existed: (flags & EXISTED) !== 0,
-    weak: (flags & WEAK) !== 0,
+    afterLww: (flags & AFTER_LWW) !== 0,
     version: {
       time: readUint64(bytes, at + VERSION_AT),
       incarnation: incarnationAt(bytes, at + VERSION_AT + 8),

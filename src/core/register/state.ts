@@ -23,7 +23,7 @@ export interface StateFields {
    */
   readonly blind: boolean;
   /** True if the value was written by last-writer-wins, so reads of it cannot be reported as linearizable (rule 12). */
-  readonly weak: boolean;
+  readonly lww: boolean;
   readonly window: OpWindow;
   /**
    * Operations at or before this time may have been evicted from the deduplication window, so their retries may go
@@ -57,7 +57,7 @@ export class State implements StateFields {
   readonly expiresAt: Micros;
   readonly owner: ProcessId | null;
   readonly blind: boolean;
-  readonly weak: boolean;
+  readonly lww: boolean;
   readonly windowFloor: Micros;
   readonly retained: RetainedOutcomes | null;
   readonly intent: Intent | null;
@@ -80,7 +80,7 @@ export class State implements StateFields {
     this.expiresAt = fields.expiresAt;
     this.owner = fields.owner;
     this.blind = fields.blind;
-    this.weak = fields.weak;
+    this.lww = fields.lww;
     this.windowFloor = fields.windowFloor;
     this.retained = fields.retained ?? null;
     this.intent = fields.intent ?? null;
@@ -139,7 +139,7 @@ export class State implements StateFields {
 
   /** Returns a copy with the given fields replaced. */
   with(changes: Partial<StateFields>): State {
-    const { version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor, intent } = this;
+    const { version, value, encoding, expiresAt, owner, blind, lww, window, windowFloor, intent } = this;
     return new State({
       version,
       value,
@@ -147,7 +147,7 @@ export class State implements StateFields {
       expiresAt,
       owner,
       blind,
-      weak,
+      lww,
       window,
       windowFloor,
       retained: this.retained,
@@ -165,7 +165,7 @@ export class State implements StateFields {
       expiresAt: 0,
       owner: null,
       blind: false,
-      weak: false,
+      lww: false,
       window: OpWindow.EMPTY,
       windowFloor: floor,
     });
@@ -199,7 +199,7 @@ export function sameState(a: State, b: State): boolean {
       a.expiresAt === b.expiresAt &&
       a.encoding === b.encoding &&
       a.blind === b.blind &&
-      a.weak === b.weak &&
+      a.lww === b.lww &&
       a.windowFloor === b.windowFloor &&
       sameOwner(a.owner, b.owner) &&
       sameIntent(a.intent, b.intent) &&

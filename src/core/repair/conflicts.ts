@@ -125,7 +125,7 @@ function isSuccessor(before: Ballot, after: Ballot): boolean {
 
 /** Whether the write may have been acknowledged without consensus, as an LWW write is. */
 function isAcknowledgedAlone(state: State, written: WindowEntry | undefined): boolean {
-  if (state.blind || state.weak || written === undefined) return true;
+  if (state.blind || state.lww || written === undefined) return true;
   return isOwnVersion(written);
 }
 

@@ -357,10 +357,10 @@ export function notReplica(): ErrorReply {
 }
 
 /** The idempotency record could not be written, so this attempt did not run the operation. */
-export function opIdNotRegistered(name: string, cause: ErrorDetails | undefined): ErrorReply {
+export function idempotencyKeyNotRegistered(idempotencyKey: string, cause: ErrorDetails | undefined): ErrorReply {
   return retryableReply(
     cause?.code === 'TIMEOUT' ? 'TIMEOUT' : 'UNAVAILABLE',
-    `the operation id ${JSON.stringify(name)} could not be registered${cause === undefined ? '' : ` (${cause.message})`}. ` +
+    `the operation id ${JSON.stringify(idempotencyKey)} could not be registered${cause === undefined ? '' : ` (${cause.message})`}. ` +
       'This attempt wrote nothing; retry with the same operation id',
     { required: cause?.required, received: cause?.received, missing: cause?.missing },
   );

@@ -58,7 +58,7 @@ export interface MutateRequest extends RequestBase {
   readonly level: Level | null;
   readonly operation: Operation;
   /** The caller's idempotency key, if any (docs/protocol.md rule 20). */
-  readonly name: string | null;
+  readonly idempotencyKey: string | null;
   /** The ballot that the caller's session last saw. The write is ordered after it if possible. */
   readonly above?: Ballot | undefined;
   /** Set on a transaction whose checked versions all come from linearizable reads (docs/protocol.md rule T5). */

@@ -9,7 +9,7 @@ import type { KeyRange } from './key-range.js';
 const ROW_BYTES = 64;
 
 /** The parts of a state that a scan returns to its caller. */
-export type RowContent = Pick<StateFields, 'version' | 'value' | 'encoding' | 'expiresAt' | 'weak'>;
+export type RowContent = Pick<StateFields, 'version' | 'value' | 'encoding' | 'expiresAt' | 'lww'>;
 
 /** Expiry is judged by the clock of the replica that lists the row. A `pending` row has a transaction's pending write. */
 export const ROW_STATUSES = ['live', 'deleted', 'expired', 'pending'] as const;

@@ -9,7 +9,7 @@ import { SLOT_COUNT, slotKey } from './slot.js';
 const NEAR_SLOTS_MIN = 8;
 
 /** Returns the slot for a new transaction. */
-export type ChooseSlot = (transaction: Transaction, opId: string | null) => number;
+export type ChooseSlot = (transaction: Transaction, idempotencyKey: string | null) => number;
 
 export class SlotChoice {
   #ring: Ring | undefined;
@@ -29,12 +29,12 @@ export class SlotChoice {
    * Prefers a slot with the replicas of a written key. Such a slot has a majority whenever that key has one, even
    * before anyone has noticed an outage.
    */
-  next(ring: Ring, { items }: Transaction, opId: string | null): number {
+  next(ring: Ring, { items }: Transaction, idempotencyKey: string | null): number {
     this.#follow(ring);
     const turn = (this.#turn = (this.#turn ?? Math.floor(this.randomUnit() * SLOT_COUNT)) + 1);
     const written = items.filter(({ write }) => write !== null);
     const keys = (written.length > 0 ? written : items).map(({ key }) => key);
-    if (opId !== null) keys.push(idempotencyRecordKey(opId));
+    if (idempotencyKey !== null) keys.push(idempotencyRecordKey(idempotencyKey));
     for (const key of keys) {
       const slots = this.#near(ring.replicasOf(key));
       if (slots.length > 0) return slots[turn % slots.length]!;

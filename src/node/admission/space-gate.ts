@@ -75,8 +75,9 @@ export class SpaceGate {
 }
 
 /** Returns the version that a small compare-and-set replaces. Locks are renewed and released with such writes. */
-function replacedVersion({ operation: { mutation }, name }: MutateRequest): Version | undefined {
-  if (mutation.kind !== 'put' || name !== null || mutation.value.length > REPLACEMENT_BYTES_MAX) return undefined;
+function replacedVersion({ operation: { mutation }, idempotencyKey }: MutateRequest): Version | undefined {
+  if (mutation.kind !== 'put' || idempotencyKey !== null || mutation.value.length > REPLACEMENT_BYTES_MAX)
+    return undefined;
   return mutation.expect === null || mutation.expect === 'absent' ? undefined : mutation.expect;
 }
 

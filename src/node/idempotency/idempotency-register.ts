@@ -20,11 +20,11 @@ export class IdempotencyRegister {
   constructor(
     private readonly context: CoordinatorContext,
     private readonly execute: Kv['execute'],
-    name: string,
+    idempotencyKey: string,
     /** When requests time out, in milliseconds on the monotonic clock. */
     public deadlineMs: number,
   ) {
-    this.#key = idempotencyRecordKey(name);
+    this.#key = idempotencyRecordKey(idempotencyKey);
   }
 
   /** `use` receives null if there is no record, and undefined if the record is malformed. */
@@ -44,14 +44,17 @@ export class IdempotencyRegister {
     const id = mint.mint(this.#key, clock.physicalMicros());
     const operation = makeOperation(id, 'consensus', idempotencyRecordPut(record, this.#expect));
     const timeoutMs = Math.max(0, this.deadlineMs - clock.monotonicMs());
-    this.execute({ kind: 'mutate', key: this.#key, level: 'QUORUM', operation, name: null, timeoutMs }, (reply) => {
-      if (reply.kind === 'mutated') {
-        this.#expect = reply.version;
-        this.#seen = record;
-        this.lastWriteMs = clock.monotonicMs() - (this.deadlineMs - timeoutMs);
-      }
-      done(reply);
-    });
+    this.execute(
+      { kind: 'mutate', key: this.#key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs },
+      (reply) => {
+        if (reply.kind === 'mutated') {
+          this.#expect = reply.version;
+          this.#seen = record;
+          this.lastWriteMs = clock.monotonicMs() - (this.deadlineMs - timeoutMs);
+        }
+        done(reply);
+      },
+    );
   }
 
   /**

@@ -24,11 +24,11 @@ export class IdempotentWriteQueue {
     this.#deps.deferred.stop();
   }
 
-  run(pending: PendingRequest<MutateRequest>, name: string): void {
-    const write = new IdempotentWrite(this.#deps, pending, name);
-    const waiting = this.#waiting.get(name);
+  run(pending: PendingRequest<MutateRequest>, idempotencyKey: string): void {
+    const write = new IdempotentWrite(this.#deps, pending, idempotencyKey);
+    const waiting = this.#waiting.get(idempotencyKey);
     if (waiting === undefined) {
-      this.#waiting.set(name, []);
+      this.#waiting.set(idempotencyKey, []);
       write.start();
     } else {
       waiting.push(write);
@@ -37,19 +37,20 @@ export class IdempotentWriteQueue {
     }
   }
 
-  readonly #onEnd = (name: string, stored: IdempotencyRecord | undefined): void => {
+  readonly #onEnd = (idempotencyKey: string, stored: IdempotencyRecord | undefined): void => {
     // Defer, so that a long queue of attempts that fail immediately cannot overflow the stack.
-    if (stored === undefined || stored.outcome === null) return this.context.clock.defer(() => this.#startNext(name));
-    const waiting = this.#waiting.get(name)!;
-    this.#waiting.delete(name);
+    if (stored === undefined || stored.outcome === null)
+      return this.context.clock.defer(() => this.#startNext(idempotencyKey));
+    const waiting = this.#waiting.get(idempotencyKey)!;
+    this.#waiting.delete(idempotencyKey);
     for (const write of waiting) write.replay(stored, stored.outcome);
   };
 
-  #startNext(name: string): void {
-    const waiting = this.#waiting.get(name)!;
+  #startNext(idempotencyKey: string): void {
+    const waiting = this.#waiting.get(idempotencyKey)!;
     let next = waiting.shift();
     while (next?.isAnswered === true) next = waiting.shift();
-    if (next === undefined) this.#waiting.delete(name);
+    if (next === undefined) this.#waiting.delete(idempotencyKey);
     else next.start();
   }
 }

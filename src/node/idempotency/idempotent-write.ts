@@ -41,14 +41,14 @@ export interface IdempotentWriteDeps {
   readonly execute: Kv['execute'];
   readonly deferred: DeferredOutcomes;
   /** Receives the stored record, if it is known. */
-  readonly onEnd: (name: string, stored: IdempotencyRecord | undefined) => void;
+  readonly onEnd: (idempotencyKey: string, stored: IdempotencyRecord | undefined) => void;
 }
 
 export class IdempotentWrite implements Ticking {
   readonly #context: CoordinatorContext;
   readonly #deps: IdempotentWriteDeps;
   readonly #pending: PendingRequest<MutateRequest>;
-  readonly #name: string;
+  readonly #idempotencyKey: string;
   readonly #register: IdempotencyRegister;
   /** This attempt's id in the record. */
   #attempt: string | undefined;
@@ -69,13 +69,13 @@ export class IdempotentWrite implements Ticking {
   /** Whether the reply was sent before the outcome was stored (rule 20j). */
   #isDeferred = false;
 
-  constructor(deps: IdempotentWriteDeps, pending: PendingRequest<MutateRequest>, name: string) {
+  constructor(deps: IdempotentWriteDeps, pending: PendingRequest<MutateRequest>, idempotencyKey: string) {
     const { context, execute } = deps;
     this.#context = context;
     this.#deps = deps;
     this.#pending = pending;
-    this.#name = name;
-    this.#register = new IdempotencyRegister(context, execute, name, pending.deadlineMs);
+    this.#idempotencyKey = idempotencyKey;
+    this.#register = new IdempotencyRegister(context, execute, idempotencyKey, pending.deadlineMs);
   }
 
   get isAnswered(): boolean {
@@ -231,7 +231,7 @@ export class IdempotentWrite implements Ticking {
   #execute(claim: IdempotencyRecord): void {
     const { request } = this.#pending;
     const recording = this.#context.retention.begin(claim.operation.time);
-    const retention = { idempotencyKey: this.#name, recorder: recording.recorder };
+    const retention = { idempotencyKey: this.#idempotencyKey, recorder: recording.recorder };
     const { mutation, fingerprint } = request.operation;
     const operation = { id: claim.operation, form: 'consensus', mutation, fingerprint, retention } as const;
     this.#deps.deferred.flush();
@@ -302,7 +302,7 @@ export class IdempotentWrite implements Ticking {
     this.#stopTicking();
     if (stored?.outcome != null) this.#recording?.end();
     if (this.#isDeferred) this.#deps.deferred.ended();
-    this.#deps.onEnd(this.#name, stored);
+    this.#deps.onEnd(this.#idempotencyKey, stored);
     this.#pending.answer(reply);
   }
 
@@ -313,7 +313,7 @@ export class IdempotentWrite implements Ticking {
   /** Builds the error for an attempt that failed on the idempotency record, before it ran the write. */
   #notExecuted(reply: Reply): ErrorReply {
     const cause = reply.kind === 'error' ? reply.error : undefined;
-    return refusals.opIdNotRegistered(this.#name, cause);
+    return refusals.idempotencyKeyNotRegistered(this.#idempotencyKey, cause);
   }
 
   #timeLeft(): number {

@@ -74,7 +74,7 @@ export class OutcomeRecovery {
   /** `done` receives true if the record has an outcome, has expired, or names another operation. */
   #store(key: string, accepted: Ballot, entry: RetainedOutcome, done: (isDone: boolean) => void): void {
     const context = this.context();
-    const { idempotencyKey, applied, existed, version, counter, weak } = entry;
+    const { idempotencyKey, applied, existed, version, counter, afterLww } = entry;
     const deadlineMs = context.clock.monotonicMs() + TIMEOUT_MS;
     const register = new IdempotencyRegister(context, this.execute, idempotencyKey, deadlineMs);
     register.read(
@@ -82,7 +82,7 @@ export class OutcomeRecovery {
         if (record?.outcome !== null || record.key !== key) return done(true);
         const { time, incarnation } = record.operation;
         if (time !== entry.opTime || incarnation !== entry.opIncarnation) return done(true);
-        const guarantee = weak ? 'quorum' : 'linearizable';
+        const guarantee = afterLww ? 'quorum' : 'linearizable';
         const outcome = { applied, existed, version, guarantee, accepted, counter } as const;
         register.write({ ...record, attempts: undefined, outcome }, (reply) => done(reply.kind === 'mutated'));
       },

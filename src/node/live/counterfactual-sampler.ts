@@ -118,7 +118,7 @@ export class CounterfactualSampler {
     const { clock } = this.#deps.context;
     const { version, value, accepted } = reply;
     const begunAt = clock.physicalMicros() - Math.round((clock.monotonicMs() - startedMs) * 1_000);
-    return { level, begunAt, held: { accepted, version, weak: false, isAbsent: value === null } };
+    return { level, begunAt, held: { accepted, version, lww: false, isAbsent: value === null } };
   }
 
   readonly #onRead = (sampled: SampledRead): void => {

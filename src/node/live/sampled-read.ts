@@ -104,7 +104,7 @@ export class SampledRead implements ReplySink {
       accepted,
       version: state?.version ?? NO_VERSION,
       writtenAt: state?.opTimeMax,
-      weak: state?.weak === true,
+      lww: state?.lww === true,
       isAbsent,
     };
   }

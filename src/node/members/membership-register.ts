@@ -82,11 +82,14 @@ export class MembershipRegister {
     const mutation = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
     const operation = makeOperation(mint.mint(MEMBERSHIP_KEY, clock.physicalMicros(), above), 'consensus', mutation);
     const { key, level, timeoutMs } = READ;
-    this.#execute({ kind: 'mutate', key, level, operation, name: null, above: undefined, timeoutMs }, (reply) => {
-      const error = reply.kind === 'error' ? reply.error : undefined;
-      const floor = error?.code === 'TOO_OLD' ? error.floor : undefined;
-      if (floor !== undefined && above === undefined) this.#write(config, expect, done, floor);
-      else done(reply.kind === 'mutated' ? config : undefined, error);
-    });
+    this.#execute(
+      { kind: 'mutate', key, level, operation, idempotencyKey: null, above: undefined, timeoutMs },
+      (reply) => {
+        const error = reply.kind === 'error' ? reply.error : undefined;
+        const floor = error?.code === 'TOO_OLD' ? error.floor : undefined;
+        if (floor !== undefined && above === undefined) this.#write(config, expect, done, floor);
+        else done(reply.kind === 'mutated' ? config : undefined, error);
+      },
+    );
   }
 }

@@ -44,9 +44,9 @@ export class ReadBatch extends RequestBatch<ReadRow> {
     if (state !== null && (state.expiresAt > 0 || state.hasPendingWrite || state.valueLength > LARGE_VALUE_BYTES))
       return false;
     const { required } = this.plan;
-    const weak = state?.weak === true;
+    const afterLww = state?.lww === true;
     const decided = pending.request.validation !== undefined;
-    this.add({ pending, required, record, weak, decided, holding: 0, lost: 0, isAnswered: false });
+    this.add({ pending, required, record, afterLww, decided, holding: 0, lost: 0, isAnswered: false });
     return true;
   }
 

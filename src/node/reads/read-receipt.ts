@@ -35,7 +35,7 @@ export function readReceipt(shapes: ReceiptShapes, pending: PendingRequest, plan
     durableCopies: countBits(holding),
     rounds,
     degraded: plan.degraded,
-    afterLatencyWrite: plan.consistent && state?.weak === true,
+    afterLatencyWrite: plan.consistent && state?.lww === true,
     decided: request.kind === 'get' && request.validation !== undefined,
   });
 }
@@ -47,9 +47,9 @@ export function readReceipt(shapes: ReceiptShapes, pending: PendingRequest, plan
 export function guaranteeOf(
   replicas: number,
   { required, consistent, degraded }: ReadPlan,
-  { state, holding }: { readonly state: Pick<State, 'weak'> | null; readonly holding: number },
+  { state, holding }: { readonly state: Pick<State, 'lww'> | null; readonly holding: number },
 ): Guarantee {
   if (required < majority(replicas)) return 'eventual';
   if (!consistent) return degraded ? 'eventual' : 'quorum';
-  return state?.weak === true || countBits(holding) < majority(replicas) ? 'quorum' : 'linearizable';
+  return state?.lww === true || countBits(holding) < majority(replicas) ? 'quorum' : 'linearizable';
 }

@@ -98,7 +98,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
       expect: version,
     });
     const timeoutMs = TOTAL_TIMEOUT_MS;
-    execute({ kind: 'mutate', key, level: 'QUORUM', operation, name: null, timeoutMs }, (reply) => {
+    execute({ kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs }, (reply) => {
       if (isGone(reply)) this.swept += 1;
       done();
     });

@@ -63,10 +63,10 @@ export class RowCache {
     if (this.#rows.size === 0) this.#reset();
   }
 
-  #copyOf({ version: { time, incarnation, sub, index }, value, encoding, expiresAt, weak }: RowContent): RowContent {
+  #copyOf({ version: { time, incarnation, sub, index }, value, encoding, expiresAt, lww }: RowContent): RowContent {
     const copy = this.#allocate(value!.length);
     copy.set(value!);
-    return { version: { time, incarnation, sub, index }, value: copy, encoding, expiresAt, weak };
+    return { version: { time, incarnation, sub, index }, value: copy, encoding, expiresAt, lww };
   }
 
   #forget(key: string): void {

@@ -20,10 +20,10 @@ export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateR
   /** Number of replicas that must acknowledge the request. */
   readonly required: number;
   /**
-   * `weak` is true if the key's state came from a last-writer-wins write. `decided` is true if the request is a
+   * `afterLww` is true if the key's state came from a last-writer-wins write. `decided` is true if the request is a
    * conditional write or a transaction's validation, or has an idempotency key.
    */
-  readonly weak: boolean;
+  readonly afterLww: boolean;
   readonly decided: boolean;
   /** Replicas that have acknowledged the request. */
   holding: number;
@@ -103,7 +103,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
   protected add(row: R): void {
     this.rows.push(row);
     const { request } = row.pending;
-    this.#bytes += sizeOf(request) + (request.kind === 'mutate' ? (request.name?.length ?? 0) : 0);
+    this.#bytes += sizeOf(request) + (request.kind === 'mutate' ? (request.idempotencyKey?.length ?? 0) : 0);
     if (this.rows.length >= FRAME_OPERATIONS_MAX || this.#bytes >= FRAME_BYTES_MAX) this.close();
   }
 
@@ -260,7 +260,7 @@ function isAlike(a: Row, b: Row): boolean {
     a.pending.level === b.pending.level &&
     a.pending.unreachable === b.pending.unreachable &&
     a.pending.operation === b.pending.operation &&
-    a.weak === b.weak &&
+    a.afterLww === b.afterLww &&
     a.decided === b.decided
   );
 }

@@ -57,9 +57,13 @@ export function helpsToUnlock(request: GetRequest | MutateRequest): boolean {
   return slotNumber(request.key) !== undefined && !isTransaction(request);
 }
 
-function operationProblem({ name, operation }: MutateRequest, { id: node, now }: NodeClock): Reply | undefined {
+function operationProblem(
+  { idempotencyKey, operation }: MutateRequest,
+  { id: node, now }: NodeClock,
+): Reply | undefined {
   const { mutation, id, form } = operation;
-  const problem = (name === null ? undefined : idempotencyKeyProblem(name)) ?? mutationProblem(mutation, form);
+  const problem =
+    (idempotencyKey === null ? undefined : idempotencyKeyProblem(idempotencyKey)) ?? mutationProblem(mutation, form);
   if (problem !== undefined) return refusals.invalid(problem);
   if (!isWellFormed(id) || id.sub !== 0) return refusals.invalid('the operation id is malformed');
   const ahead = id.time - now();

@@ -10,7 +10,7 @@ import { guaranteeOf } from '../reads/read-receipt.js';
 /** The last receipt that was built for a replica set. Nearly all keys of a set share it. */
 interface Built {
   readonly holding: number;
-  readonly weak: boolean;
+  readonly lww: boolean;
   readonly receipt: ReceiptShape;
 }
 
@@ -33,7 +33,7 @@ export class AgreedItems {
 
   /** The row must be live and have its content. */
   of(merged: MergedRow): ValueReply {
-    const { value, encoding, version, expiresAt, weak } = merged.content!;
+    const { value, encoding, version, expiresAt, lww } = merged.content!;
     return {
       kind: 'value',
       value,
@@ -44,14 +44,14 @@ export class AgreedItems {
       behind: undefined,
       expiresAt: expiresAt === 0 ? undefined : expiresAt,
       state: undefined,
-      receipt: this.#receiptOf(merged, weak),
+      receipt: this.#receiptOf(merged, lww),
       serverMicros: this.#serverMicros,
     };
   }
 
-  #receiptOf({ replicas, holding, answered }: MergedRow, weak: boolean): ReceiptShape {
+  #receiptOf({ replicas, holding, answered }: MergedRow, lww: boolean): ReceiptShape {
     const built = this.#built.get(replicas);
-    if (built?.holding === holding && built.weak === weak) return built.receipt;
+    if (built?.holding === holding && built.lww === lww) return built.receipt;
     const [level, consistent] = [this.#level, this.#isConsistent];
     const required = requiredReplicas(level, replicas.length);
     const receipt = this.#context.shapes.of(replicas, {
@@ -62,13 +62,13 @@ export class AgreedItems {
       guarantee:
         level === 'ONE'
           ? 'eventual'
-          : guaranteeOf(replicas.length, { required, consistent, degraded: false }, { state: { weak }, holding }),
+          : guaranteeOf(replicas.length, { required, consistent, degraded: false }, { state: { lww }, holding }),
       answered: consistent ? holding : answered,
       durableCopies: countBits(holding),
       rounds: answered === 2 ** replicas.indexOf(this.#context.self.node) ? 0 : 1,
-      afterLatencyWrite: consistent && weak,
+      afterLatencyWrite: consistent && lww,
     });
-    this.#built.set(replicas, { holding, weak, receipt });
+    this.#built.set(replicas, { holding, lww, receipt });
     return receipt;
   }
 }

@@ -40,7 +40,7 @@ export interface RangeRead extends MergedRange {
 type Done = (read: RangeRead | ErrorReply) => void;
 
 /** One attempt to read a range. */
-interface Attempt {
+interface RangeAttempt {
   readonly range: KeyRange;
   readonly keys: number;
   readonly epochs: Epochs;
@@ -100,7 +100,7 @@ export class RangeReader {
     return Math.min(keys, Math.ceil((1.25 * keys * replicas) / nodes.length) + 4);
   }
 
-  #ended(attempt: Attempt, result: RoundResult | Error): void {
+  #ended(attempt: RangeAttempt, result: RoundResult | Error): void {
     const { range, keys, epochs, plan, done } = attempt;
     if (result instanceof Error) return done(refusals.unreadable(result.message));
     const { clock, self } = this.deps.context;
@@ -133,7 +133,7 @@ export class RangeReader {
     return true;
   }
 
-  #merge({ signature, plan }: Attempt, { replies }: RoundResult, isComplete: boolean): RangeRead {
+  #merge({ signature, plan }: RangeAttempt, { replies }: RoundResult, isComplete: boolean): RangeRead {
     const { ring } = this.deps.context;
     const { choice, range, skipped } = plan;
     const used = isComplete ? choice.asked : [...replies.keys()];

@@ -1,7 +1,7 @@
 /** Repeats lock, validate and commit until a transaction has an outcome (docs/protocol.md rules T4, T5 and T17). */
 import * as refusals from '../../core/requests/refusals.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply, ValueReply } from '../../core/requests/request.js';
-import type { Attempt } from '../../core/register/intent.js';
+import type { TransactionAttempt } from '../../core/register/intent.js';
 import { commitOf, isPaused, withCommit, type CommitEntry, type StampedKey } from '../../core/transaction/slot.js';
 import { isBlocked, isMismatch } from '../../core/transaction/transaction-replies.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
@@ -28,7 +28,7 @@ export interface TransactionDeps {
 
 /** An attempt that holds all its locks, and has validated its other keys. */
 interface Locked {
-  readonly attempt: Attempt;
+  readonly attempt: TransactionAttempt;
   readonly keys: readonly string[];
   readonly entry: CommitEntry;
   readonly decision: Decision;
@@ -202,7 +202,7 @@ export abstract class Attempts {
   }
 
   /** A refused increment is reported only if all checks hold, because its amount may come from stale reads. */
-  #validate(attempt: Attempt, division: Division, locks: LockReplies, first: Verdict): void {
+  #validate(attempt: TransactionAttempt, division: Division, locks: LockReplies, first: Verdict): void {
     const { locked } = division;
     const conclude = (verdict: Verdict): void => {
       if (verdict.kind === 'valid' && locks.every((lock) => lock?.kind === 'mutated'))
@@ -227,7 +227,12 @@ export abstract class Attempts {
     );
   }
 
-  #onLocked(attempt: Attempt, items: readonly LockItem[], locks: readonly MutateReply[], steps: Steps): void {
+  #onLocked(
+    attempt: TransactionAttempt,
+    items: readonly LockItem[],
+    locks: readonly MutateReply[],
+    steps: Steps,
+  ): void {
     const keys = items.map(({ key }) => key);
     const writes: StampedKey[] = [];
     for (const [index, { key, write }] of items.entries())

@@ -54,7 +54,7 @@ export class CommitCall extends Attempts {
   }
 
   protected onMismatch(index: number, found: refusals.Found & Steps[number]): void {
-    const item = this.pending.request.name === null ? index : index - 1;
+    const item = this.pending.request.idempotencyKey === null ? index : index - 1;
     if (item < 0) return this.#replayRecord();
     const { existed, version, counter } = found;
     const incrementFailure = typeof counter === 'string' ? counter : undefined;
@@ -78,7 +78,7 @@ export class CommitCall extends Attempts {
 
   /** Whether the idempotency record stores every outcome, so that the slot need not deduplicate the operation. */
   get #isDecidedByRecord(): boolean {
-    return this.pending.request.name !== null && !this.#isRetriedByCaller;
+    return this.pending.request.idempotencyKey !== null && !this.#isRetriedByCaller;
   }
 
   get #isRetriedByCaller(): boolean {
@@ -94,10 +94,10 @@ export class CommitCall extends Attempts {
     if (this.isReadOnly) return this.#answer(outcome, withoutDecision(earlier), earlier, false);
     const { slots, calls } = this.deps;
     const { request, deadlineMs } = this.pending;
-    const { operation, name } = request;
+    const { operation, idempotencyKey } = request;
     const retry = (reply: Reply): void => this.retry(reply as ErrorReply, () => this.#recordFailure(outcome, earlier));
     if (this.#isDecidedByRecord) {
-      const key = idempotencyRecordKey(name!);
+      const key = idempotencyRecordKey(idempotencyKey!);
       const create = idempotencyRecordPut(recordOf(operation, outcome), 'absent');
       return calls.write(key, makeOperation(calls.newId(key), 'consensus', create), deadlineMs, (reply) => {
         if (reply.kind === 'mutated') this.#answer(outcome, reply.receipt, earlier, false);
@@ -116,8 +116,8 @@ export class CommitCall extends Attempts {
 
   #replayRecord(): void {
     const { request, deadlineMs } = this.pending;
-    const { operation, name } = request;
-    this.deps.calls.get(idempotencyRecordKey(name!), deadlineMs, (reply) => {
+    const { operation, idempotencyKey } = request;
+    this.deps.calls.get(idempotencyRecordKey(idempotencyKey!), deadlineMs, (reply) => {
       if (reply.kind === 'error') {
         // The record exists, so a definite error would be wrong if it holds a commit.
         this.mayHaveCommitted = true;
@@ -152,7 +152,7 @@ export class CommitCall extends Attempts {
 }
 
 /** The idempotency record comes first, because reserved keys sort before all others. */
-function lockItemsOf({ operation, name }: MutateRequest, { action, items }: Transaction): LockItem[] {
+function lockItemsOf({ operation, idempotencyKey }: MutateRequest, { action, items }: Transaction): LockItem[] {
   const expiry = (ttlMs: number): number =>
     ttlMs === 0 || ttlMs === KEEP_EXPIRY ? ttlMs : operation.id.time + ttlMs * 1_000;
   const locks = items.map(({ key, expect, write }): LockItem => ({
@@ -160,10 +160,13 @@ function lockItemsOf({ operation, name }: MutateRequest, { action, items }: Tran
     expect,
     write: write && lockWriteOf(write, expiry(write.ttlMs)),
   }));
-  if (name === null) return locks;
+  if (idempotencyKey === null) return locks;
   const value = encodeIdempotencyRecord(recordOf(operation, APPLIED));
   const write = { value, encoding: 'bytes', expiresAt: expiry(IDEMPOTENCY_LIFETIME_MS) } as const;
-  return [{ key: idempotencyRecordKey(name), expect: 'absent', write: action === 'validate' ? null : write }, ...locks];
+  return [
+    { key: idempotencyRecordKey(idempotencyKey), expect: 'absent', write: action === 'validate' ? null : write },
+    ...locks,
+  ];
 }
 
 function lockWriteOf(write: ItemWrite, expiresAt: number): LockWrite {

@@ -1,6 +1,6 @@
 /** Locks the keys of one attempt, and plans the next one after a conflict (docs/protocol.md rules T5 and T16). */
 import type { Reply } from '../../core/requests/request.js';
-import { PRIORITY_HOLD_MS, type Attempt, type Lock } from '../../core/register/intent.js';
+import { PRIORITY_HOLD_MS, type TransactionAttempt, type Lock } from '../../core/register/intent.js';
 import { isMismatch } from '../../core/transaction/transaction-replies.js';
 import type { InternalCalls } from './internal-calls.js';
 
@@ -18,7 +18,7 @@ export interface LockItem extends Pick<Lock, 'expect' | 'write'> {
 }
 
 interface LockPlan {
-  readonly attempt: Attempt;
+  readonly attempt: TransactionAttempt;
   /** The number of earlier attempts, including those without locks. */
   readonly retries: number;
   readonly roundTripMs: number;

@@ -1,6 +1,6 @@
 /** Releases intents, and tracks which commit entries can be dropped (docs/protocol.md rules T6 and T9). */
 import type { Version } from '../../core/register/version.js';
-import { sameAttempt, type Attempt, type AttemptId, type Release } from '../../core/register/intent.js';
+import { sameAttempt, type TransactionAttempt, type AttemptId, type Release } from '../../core/register/intent.js';
 import { commitOf, type CommitEntry } from '../../core/transaction/slot.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
@@ -31,13 +31,13 @@ export class Releases {
   ) {}
 
   /** Releases an attempt that can never commit. */
-  abort(attempt: Attempt, keys: readonly string[], done: () => void = ignore): void {
+  abort(attempt: TransactionAttempt, keys: readonly string[], done: () => void = ignore): void {
     this.#deactivate(attempt);
     this.#release({ attempt, writes: [] }, keys, done);
   }
 
   /** Keeps the attempt's commit entry from counting as abandoned until its keys are released. */
-  activate(attempt: Attempt): void {
+  activate(attempt: TransactionAttempt): void {
     this.#entriesOf(attempt.slot).active.push(attempt);
   }
 
@@ -54,7 +54,7 @@ export class Releases {
   }
 
   /** Finds out whether the attempt has committed, cancels it if not, and releases the keys (rule T6). It may fail. */
-  recover(attempt: Attempt, keys: readonly string[], done: () => void = ignore, tries = 1): void {
+  recover(attempt: TransactionAttempt, keys: readonly string[], done: () => void = ignore, tries = 1): void {
     const { slots } = this;
     this.#deactivate(attempt);
     slots.read(attempt.slot, this.#deadlineMs, (view) => {
@@ -129,7 +129,7 @@ export class Releases {
     });
   }
 
-  #deactivate(attempt: Attempt): void {
+  #deactivate(attempt: TransactionAttempt): void {
     const entries = this.#entriesOf(attempt.slot);
     entries.active = without(entries.active, [attempt]);
   }

@@ -33,7 +33,7 @@ export class TransactionService implements TransactionDeps {
       (id) => id === self.node || links.reachable(id),
       () => random.unit(),
     );
-    this.chooseSlot = (transaction, opId) => choice.next(ring, transaction, opId);
+    this.chooseSlot = (transaction, idempotencyKey) => choice.next(ring, transaction, idempotencyKey);
   }
 
   /** Coordinates a validated request. This node must be a replica of its slot. */

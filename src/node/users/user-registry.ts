@@ -244,7 +244,13 @@ export class UserRegistry implements Access, UserService, UserListVersion {
     const value = new TextEncoder().encode(formatUserSnapshot(snapshot));
     const put = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
     const operation = makeOperation(this.#deps.mint(USERS_KEY), 'consensus', put);
-    const base = { kind: 'mutate', key: USERS_KEY, level: 'QUORUM', name: null, timeoutMs: TIMEOUT_MS } as const;
+    const base = {
+      kind: 'mutate',
+      key: USERS_KEY,
+      level: 'QUORUM',
+      idempotencyKey: null,
+      timeoutMs: TIMEOUT_MS,
+    } as const;
     const request: MutateRequest = { ...base, operation };
     this.#deps.own.execute(request, done);
   }

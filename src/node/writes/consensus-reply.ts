@@ -24,13 +24,13 @@ interface Holders {
 export function receiptOf(
   { shapes }: CoordinatorContext,
   pending: PendingRequest<MutateRequest>,
-  { weak, replayed, superseded }: Pick<Decided, 'weak' | 'replayed' | 'superseded'>,
+  { afterLww, replayed, superseded }: Pick<Decided, 'afterLww' | 'replayed' | 'superseded'>,
   { accepted, acknowledged, rounds, degraded }: Holders,
 ): ReceiptShape {
-  const { operation, name } = pending.request;
+  const { operation, idempotencyKey } = pending.request;
   // A last-writer-wins write, or a write that follows one, is not linearizable even if it went through consensus
   // (docs/protocol.md rules 11 and 12).
-  const guarantee: Guarantee = weak || operation.form === 'latency' ? 'quorum' : 'linearizable';
+  const guarantee: Guarantee = afterLww || operation.form === 'lww' ? 'quorum' : 'linearizable';
   return pending.receipt(shapes, {
     guarantee,
     answered: acknowledged,
@@ -39,8 +39,8 @@ export function receiptOf(
     degraded: degraded && shapes.mayDegrade,
     replayed,
     superseded,
-    afterLatencyWrite: weak,
-    decided: readsState(operation.mutation) || name !== null,
+    afterLatencyWrite: afterLww,
+    decided: readsState(operation.mutation) || idempotencyKey !== null,
   });
 }
 

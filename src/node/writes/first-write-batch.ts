@@ -42,7 +42,7 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
   take(pending: PendingRequest<MutateRequest>): boolean {
     const { replica, self, mint, clock, firstWrites, timed } = this.context;
     const { key, replicas, startedMs, request } = pending;
-    const { operation, name } = request;
+    const { operation, idempotencyKey } = request;
     const base = State.absent(Math.max(replica.floor.time, firstWrites.peerFloor));
     const ballot = mint.mint(key, clock.physicalMicros(), operation.id.time);
     const lifetime = OPERATION_LIFETIME_MS * 1_000;
@@ -53,14 +53,14 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
     const message = { kind: 'accept', key, ballot, state, skewEvidence: undefined, base: undefined } as const;
     if (outcome.kind !== 'applied' || !replica.promiseFirst(message)) return false;
     const required = majority(replicas.length);
-    const decided = readsState(operation.mutation) || name !== null;
+    const decided = readsState(operation.mutation) || idempotencyKey !== null;
     if (!decided) this.timed ??= timed({ replicas, required, startedMs });
     this.add({
       pending,
       required,
       message,
       outcome,
-      weak: false,
+      afterLww: false,
       decided,
       holding: 0,
       lost: 0,

@@ -42,8 +42,7 @@ export class FirstWrites {
 
   #isEligible({ key, replicas, level, unreachable, request }: PendingRequest<MutateRequest>): boolean {
     const { self, links, ring } = this.context();
-    if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL' || request.operation.form === 'latency')
-      return false;
+    if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL' || request.operation.form === 'lww') return false;
     const shouldOwn = isReserved(key) ? isIdempotencyRecordKey(key) : replicas[0] === self.node;
     if (!shouldOwn || !ring.isAt(key, replicas)) return false;
     return replicas.every((id) => id === self.node || links.supports(id, 'firstWrites'));

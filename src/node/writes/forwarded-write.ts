@@ -90,7 +90,7 @@ export class ForwardedWrite implements ReplySink, Ticking {
   get #stalledAtMs(): number {
     const { request, startedMs } = this.pending;
     const waitMs = Math.max(STALL_MIN_MS, Math.min(this.context.attemptTimeoutMs(), STALL_SHARE * request.timeoutMs));
-    const roundTrips = request.name === null ? ROUND_TRIPS : IDEMPOTENT_ROUND_TRIPS;
+    const roundTrips = request.idempotencyKey === null ? ROUND_TRIPS : IDEMPOTENT_ROUND_TRIPS;
     const roundTripMs = distanceMs(this.context, this.target);
     return startedMs + Math.max(waitMs + roundTrips * roundTripMs, STALL_MIN_ROUND_TRIPS * roundTripMs);
   }

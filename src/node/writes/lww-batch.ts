@@ -33,7 +33,7 @@ export class LwwBatch extends RequestBatch<LwwRow> {
     if (base === undefined) return false;
     const required = requiredReplicas(level, replicas.length);
     this.timed ??= timed({ replicas, required, startedMs });
-    this.add({ pending, required, base, weak: false, decided: false, holding: 0, lost: 0, isAnswered: false });
+    this.add({ pending, required, base, afterLww: false, decided: false, holding: 0, lost: 0, isAnswered: false });
     return true;
   }
 

@@ -122,7 +122,7 @@ export class MutationCall implements QueuedCall, Ticking {
   #tryBatch({ pending, degraded, mayHaveApplied, ownerOutcome }: Member): boolean {
     // A lock leaves no window entry, so the batch that it failed in would take it again and again (rule 6d).
     if (ownerOutcome !== undefined && isStep(pending.request.operation.mutation)) return false;
-    const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'latency';
+    const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'lww';
     return isNew && this.#context.ownerWrites.take(pending);
   }
 
@@ -303,5 +303,5 @@ function includedOutcome({ ownerOutcome, pending }: Member, proposer: Proposer):
 
 /** Whether the write could also run without consensus. Only such writes are sampled to compare the levels. */
 function isPlainWrite({ pending: { request } }: Member): boolean {
-  return !readsState(request.operation.mutation) && request.name === null;
+  return !readsState(request.operation.mutation) && request.idempotencyKey === null;
 }

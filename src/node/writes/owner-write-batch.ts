@@ -53,15 +53,15 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   take(pending: PendingRequest<MutateRequest>): boolean {
     const { replica, self, timed, uncommitted, retention } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
-    const { operation, above, name } = request;
+    const { operation, above, idempotencyKey } = request;
     const feature = featureToCompute(request);
     if (feature !== undefined && !this.#allSupport(replicas, feature)) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime, retention };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return this.#refuseIfTooOld(pending, terms);
-    const { weak } = write.outcome;
-    const decided = readsState(operation.mutation) || name !== null;
+    const { afterLww } = write.outcome;
+    const decided = readsState(operation.mutation) || idempotencyKey !== null;
     // A write that needs consensus at every level says nothing about the cost of a level.
     if (!decided) this.timed ??= timed({ replicas, required: requiredReplicas(level, replicas.length), startedMs });
     const required = majority(replicas.length);
@@ -70,7 +70,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
       pending,
       required,
       write,
-      weak,
+      afterLww,
       decided,
       holding: 0,
       lost: 0,

@@ -96,7 +96,7 @@ export class WriteRouter implements ForwardingNode {
 
   /** A node of an older release may forward the same request twice. */
   #mayAssignId({ source, request }: PendingWrite): boolean {
-    if (request.name !== null) return false;
+    if (request.idempotencyKey !== null) return false;
     return source.origin !== 'peer' || this.context.links.supports(source.connection, 'writeForwarding');
   }
 
@@ -114,7 +114,7 @@ export class WriteRouter implements ForwardingNode {
 }
 
 function isClientConsensusWrite({ source, request }: PendingWrite): boolean {
-  return source.origin === 'client' && request.operation.form !== 'latency';
+  return source.origin === 'client' && request.operation.form !== 'lww';
 }
 
 function quorumSize({ level, replicas }: PendingWrite): number {

@@ -117,11 +117,18 @@ export class Caller {
     this.keyspace = new Keyspace(servers, { keyspace: 'shop', policy, hosts: ['10.0.0.1:9042'] }, 4, { clock, random });
   }
 
-  request(key: string, mutation: Mutation, level?: Level, name: string | null = null): MutateRequest {
+  request(key: string, mutation: Mutation, level?: Level, idempotencyKey: string | null = null): MutateRequest {
     const id = this.#mint();
     const asked = level ?? (mutation.expect === null ? defaultLevel(this.policy) : 'QUORUM');
-    const form = mutation.expect === null && name === null ? formOf(this.policy, asked) : 'consensus';
-    return { kind: 'mutate', key, level: asked, operation: makeOperation(id, form, mutation), name, timeoutMs: 2_000 };
+    const form = mutation.expect === null && idempotencyKey === null ? formOf(this.policy, asked) : 'consensus';
+    return {
+      kind: 'mutate',
+      key,
+      level: asked,
+      operation: makeOperation(id, form, mutation),
+      idempotencyKey,
+      timeoutMs: 2_000,
+    };
   }
 
   put(key: string, text: string, expect: Mutation['expect'] = null, level?: Level): Promise<Reply> {

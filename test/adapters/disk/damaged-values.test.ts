@@ -36,7 +36,7 @@ const noise = (seed: string) => new Uint8Array(createHash('shake128', { outputLe
 const RECORDS: Record<string, ReplicaRecord> = {
   compressed: recordOf({ value: new Uint8Array(5_000).fill(7), window: windowOf(3) }, 1),
   expiring: { ...recordOf({ value: noise('a'), expiresAt: TIME + 9 }, 2), promised: ballotAt(8, 3) },
-  'é/東': recordOf({ value: noise('b'), weak: true, blind: true, owner: null }, 3),
+  'é/東': recordOf({ value: noise('b'), lww: true, blind: true, owner: null }, 3),
 };
 const KEYS = Object.keys(RECORDS);
 const INTACT = KEYS.map((key) => plain(RECORDS[key]));

@@ -50,7 +50,7 @@ function put(key: string, value: Uint8Array): Request {
     ttlMs: 0,
     expect: null,
   });
-  return { kind: 'mutate', key, level: null, operation, name: null, timeoutMs: 10_000 };
+  return { kind: 'mutate', key, level: null, operation, idempotencyKey: null, timeoutMs: 10_000 };
 }
 
 function valueOf(reply: Reply | undefined): Uint8Array | null | undefined {

@@ -72,7 +72,7 @@ test('a frame is refused at the item count of an oversized transaction', (t) => 
   const frameOf = (count: number): Buffer => {
     const items = Array.from({ length: count }, (_, at) => ({ key: `k${at}`, expect: null, write: null }));
     const operation = makeOperation({ ...PROCESS, time: 1, sub: 0 }, 'consensus', transactionOf('snapshot', items));
-    const request = { kind: 'mutate', key: 'k', level: null, name: null, timeoutMs: 1, operation } as const;
+    const request = { kind: 'mutate', key: 'k', level: null, idempotencyKey: null, timeoutMs: 1, operation } as const;
     return Buffer.from(encodeRequests([{ id: 1, request }]));
   };
   t.is(decodeClientFrame(frameOf(100)).kind, 'requests');

@@ -43,7 +43,7 @@ const mutations = fc.oneof(
 );
 const operations = fc.record({
   id: ballots.map((ballot) => ({ ...ballot, sub: 0 })),
-  form: fc.constantFrom('consensus' as const, 'blind' as const, 'latency' as const),
+  form: fc.constantFrom('consensus' as const, 'blind' as const, 'lww' as const),
   mutation: mutations,
   fingerprint: uint32,
 });
@@ -63,7 +63,7 @@ const plainRequests: fc.Arbitrary<Request> = fc.oneof(
     key: keys,
     level: levels,
     operation: operations,
-    name: fc.option(keys),
+    idempotencyKey: fc.option(keys),
     above: fc.option(ballots, { nil: undefined }),
     timeoutMs,
   }),

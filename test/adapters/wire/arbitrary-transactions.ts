@@ -104,5 +104,5 @@ export function slotRequest(mutation: Mutation): MutateRequest {
     'consensus',
     mutation,
   );
-  return { kind: 'mutate', key: slotKey(3), level: 'QUORUM', operation, name: null, timeoutMs: 1_000 };
+  return { kind: 'mutate', key: slotKey(3), level: 'QUORUM', operation, idempotencyKey: null, timeoutMs: 1_000 };
 }

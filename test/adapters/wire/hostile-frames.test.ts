@@ -206,7 +206,7 @@ test('a peer that sends a key or a value beyond the limits is refused', (t) => {
   const asked = { key: 'k', level: null, timeoutMs: 1_000 };
   const passedOn = [
     { ...asked, kind: 'get', key: '', allowStale: false },
-    { ...asked, kind: 'mutate', name: null, operation: makeOperation(id, 'consensus', put) },
+    { ...asked, kind: 'mutate', idempotencyKey: null, operation: makeOperation(id, 'consensus', put) },
   ] as const;
   for (const message of passedOn)
     t.truthy(
@@ -321,7 +321,7 @@ function sampleRequests(): Parameters<typeof encodeRequests>[0] {
         key: 'zwölf',
         level: null,
         operation: makeOperation(id, 'blind', put),
-        name: 'n',
+        idempotencyKey: 'n',
         timeoutMs: 9,
       },
     },

@@ -19,6 +19,9 @@ const CURRENT_NAMES = new Map([
   ['"edition":', '"software":'],
   ['"precedent":', '"skewEvidence":'],
   ['"stand":', '"policyState":'],
+  ['"name":', '"idempotencyKey":'],
+  ['"weak":', '"lww":'],
+  ['"form":"latency"', '"form":"lww"'],
   ['"kind":"said"', '"kind":"positioned"'],
   ['"kind":"follow"', '"kind":"ownerWrite"'],
 ]);

@@ -62,7 +62,7 @@ export const replies: readonly RepairReply[] = [
   {
     kind: 'rows',
     rows: [
-      { key: 'a', accepted: ballotAt(3), status: 'live', content: { ...content, encoding: 'bytes', weak: false } },
+      { key: 'a', accepted: ballotAt(3), status: 'live', content: { ...content, encoding: 'bytes', lww: false } },
       { key: 'b', accepted: ballotAt(4, 2), status: 'deleted', content: null },
       { key: 'c', accepted: ballotAt(5), status: 'expired', content: null },
       { key: 'd', accepted: ballotAt(6), status: 'live', content: null },
@@ -70,7 +70,7 @@ export const replies: readonly RepairReply[] = [
         key: 'é',
         accepted: ballotAt(7),
         status: 'live',
-        content: { ...content, encoding: 'msgpack', expiresAt: 17, weak: true },
+        content: { ...content, encoding: 'msgpack', expiresAt: 17, lww: true },
       },
     ],
     digest: null,

@@ -8,10 +8,10 @@ test('reservations and idempotency keys of one frame stay with their requests', 
   const write = { kind: 'mutate', key: 'k', level: null, operation: deleteOperation(1), timeoutMs: 5 } as const;
   const requests: Request[] = [
     { ...get, reservation: { client: 'a', action: 'acquire' } },
-    { ...write, name: 'first', reservation: { client: 'b', action: 'release' } },
+    { ...write, idempotencyKey: 'first', reservation: { client: 'b', action: 'release' } },
     { ...get, reservation: undefined },
     { ...get, reservation: { client: 'c', action: 'observe' } },
-    { ...write, name: 'second', reservation: undefined },
+    { ...write, idempotencyKey: 'second', reservation: undefined },
     { ...get, reservation: { client: 'd', action: 'release' } },
   ];
   const batch = requests.map((request, index) => ({ id: index + 1, request }));

@@ -14,7 +14,7 @@ import { refusalOf } from '../../../src/node/requests/request-check.js';
 const ballot = { time: 1_700_000_000_000_000, node: 'n1', incarnation: '0123456789abcdef', sub: 0 };
 const get = { kind: 'get', key: 'k', level: 'QUORUM', allowStale: false, timeoutMs: 5 } as const;
 const operation = makeOperation(ballot, 'consensus', transactionOf('validate', []));
-const write = { kind: 'mutate', key: 'k', level: 'QUORUM', operation, name: null, timeoutMs: 5 } as const;
+const write = { kind: 'mutate', key: 'k', level: 'QUORUM', operation, idempotencyKey: null, timeoutMs: 5 } as const;
 const batchOf = (requests: Request[]) => requests.map((request, index) => ({ id: index + 1, request }));
 
 test('validations and first reads stay with their requests', (t) => {

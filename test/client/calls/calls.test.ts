@@ -94,9 +94,9 @@ for (const [policy, level, form] of [
   ['PC/EC', 'QUORUM', 'consensus'],
   ['PC/EC', 'ALL', 'consensus'],
   ['PA/EC', 'QUORUM', 'blind'],
-  ['PA/EC', 'ONE', 'latency'],
-  ['PC/EC', 'ONE', 'latency'],
-  ['PC/EL', 'QUORUM', 'latency'],
+  ['PA/EC', 'ONE', 'lww'],
+  ['PC/EC', 'ONE', 'lww'],
+  ['PC/EL', 'QUORUM', 'lww'],
 ] as const) {
   test(`a write at ${level} under ${policy} is sent as a ${form} operation`, async (t) => {
     const { client, cluster, clock } = await connected({ policy });

@@ -31,7 +31,11 @@ test('writes with a condition or an opId use consensus at QUORUM under every pol
       await Promise.all(calls);
       const requests = cluster.received.map(({ request }) => request as MutateRequest);
       t.deepEqual(
-        requests.map(({ operation, name }) => [operation.mutation.kind, operation.mutation.expect, name]),
+        requests.map(({ operation, idempotencyKey }) => [
+          operation.mutation.kind,
+          operation.mutation.expect,
+          idempotencyKey,
+        ]),
         [
           ['put', VERSION, null],
           ['put', 'absent', null],
@@ -99,7 +103,7 @@ test('a put sends its TTL, including on the last-writer-wins path', async (t) =>
   await clock.turn();
   await put;
   const { operation, level } = sent(cluster);
-  t.like(operation, { form: 'latency', mutation: { kind: 'put', ttlMs: 30_000 } });
+  t.like(operation, { form: 'lww', mutation: { kind: 'put', ttlMs: 30_000 } });
   t.is(level, 'ONE');
 });
 
@@ -112,7 +116,7 @@ test('an opId of 255 characters is sent unchanged with every attempt', async (t)
   cluster.pipeTo('n1').lose('killed');
   await clock.turn();
   await put;
-  const names = cluster.received.map(({ request }) => (request as MutateRequest).name);
+  const names = cluster.received.map(({ request }) => (request as MutateRequest).idempotencyKey);
   t.deepEqual(names, [opId, opId]);
 });
 

@@ -39,7 +39,7 @@ test('resolve() looks up a write with an unknown outcome by the operation ID in 
   const looked = here.cluster.received.at(-1)!.request as MutateRequest;
   t.true(isLook(looked));
   t.deepEqual(looked.operation.id, request.operation.id);
-  t.like(looked, { key: 'k', level: 'QUORUM', name: null });
+  t.like(looked, { key: 'k', level: 'QUORUM', idempotencyKey: null });
 });
 
 test('error.operation can be resolved by any client, but only with the key of the original write', async (t) => {
@@ -66,7 +66,7 @@ test('a write with an opId reports it as error.operation and is resolved by it',
   const resolving = here.client.resolve('k', 'order-1');
   await here.clock.turn();
   t.is((await resolving).outcome, 'notApplied');
-  t.like(here.cluster.received.at(-1)?.request, { name: 'order-1' });
+  t.like(here.cluster.received.at(-1)?.request, { idempotencyKey: 'order-1' });
 });
 
 test('resolve returns unknown with a reason if the cluster cannot determine the outcome', async (t) => {

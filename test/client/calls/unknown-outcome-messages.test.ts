@@ -6,14 +6,14 @@ import type { ErrorReply } from '../../../src/core/requests/request.js';
 import { connected, fails, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
-const CALL = { title: 'put of "a.b: (c"', mutates: true, isNamed: false, unresolved: 1 };
+const CALL = { title: 'put of "a.b: (c"', mutates: true, isSafeToRepeat: false, unresolved: 1 };
 const NO_EFFECT = /nothing|not sent|not applied/i;
 const REFUSALS: readonly (readonly [cause: string, error: ErrorDetails])[] = [
   ['n2, n3', refusals.unavailable({ level: 'QUORUM', required: 2, received: 1, missing: ['n2', 'n3'] }).error],
   ['no time left', refusals.timeout('the request arrived with no time left and nothing was done').error],
   ['older than', refusals.tooOld(1).error],
-  ['could not be registered', refusals.opIdNotRegistered('id', undefined).error],
-  ['before the deadline)', refusals.opIdNotRegistered('id', refusals.late(false).error).error],
+  ['could not be registered', refusals.idempotencyKeyNotRegistered('id', undefined).error],
+  ['before the deadline)', refusals.idempotencyKeyNotRegistered('id', refusals.late(false).error).error],
   ['is stopping', closedFailure()],
   ['circuit breakers', failures.circuitOpen(CALL, { broken: ['n1'], required: 2, received: 1, retryAfterMs: 5 })],
   ['ran out of time', failures.outOfTime(CALL)],

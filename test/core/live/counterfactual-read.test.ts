@@ -9,7 +9,7 @@ const NOW = 5_000_000;
 const [old, recent] = [ballotAt(1), ballotAt(2)];
 
 function held(ballot: Ballot): HeldVersion {
-  return { accepted: ballot, version: versionOf(ballot, 0), weak: false, isAbsent: false };
+  return { accepted: ballot, version: versionOf(ballot, 0), lww: false, isAbsent: false };
 }
 
 function startRead(): CounterfactualRead {

@@ -8,7 +8,7 @@ const MS = 1_000;
 const NOW = 10_000 * MS;
 
 function held(ballot: Ballot, fields: Partial<HeldVersion> = {}): HeldVersion {
-  return { accepted: ballot, version: versionOf(ballot, 0), weak: false, isAbsent: false, ...fields };
+  return { accepted: ballot, version: versionOf(ballot, 0), lww: false, isAbsent: false, ...fields };
 }
 
 function acknowledged(ballot: Ballot, at: number) {
@@ -56,9 +56,9 @@ test('a write that may have reached a majority only after the read started does 
 });
 
 test('a read is stale if it misses an old LWW write held by one replica', (t) => {
-  const weak = held(ballotAt(NOW - 3_000 * MS), { weak: true });
-  t.deepEqual(stalenessOf(held(old), known({ held: [held(old), weak] })), { versions: 1, ms: 3_000 });
-  const young = held(ballotAt(NOW - 300 * MS), { weak: true });
+  const lww = held(ballotAt(NOW - 3_000 * MS), { lww: true });
+  t.deepEqual(stalenessOf(held(old), known({ held: [held(old), lww] })), { versions: 1, ms: 3_000 });
+  const young = held(ballotAt(NOW - 300 * MS), { lww: true });
   t.is(stalenessOf(held(old), known({ held: [held(old), young] })), undefined);
 });
 
@@ -68,7 +68,7 @@ test('a read is not stale if another replica holds the same version under a late
 });
 
 test('a missing record is not stale compared with a tombstone', (t) => {
-  const never: HeldVersion = { accepted: NO_VERSION, version: NO_VERSION, weak: false, isAbsent: true };
+  const never: HeldVersion = { accepted: NO_VERSION, version: NO_VERSION, lww: false, isAbsent: true };
   const deleted = held(third, { isAbsent: true });
   const all = known({ acknowledged: [acknowledged(third, NOW - MS)], held: [never, deleted, deleted] });
   t.is(stalenessOf(never, all), undefined);

@@ -9,7 +9,7 @@ import { sampleOf } from '../../adapters/grpc/admin/fake-live.js';
 
 const REPLICAS = ['n1', 'n2', 'n3'];
 const CUT = [{ peer: 'n3', state: 'dead', queuedBytes: 0 }] as const;
-const HELD = { accepted: NO_VERSION, version: NO_VERSION, weak: false, isAbsent: true };
+const HELD = { accepted: NO_VERSION, version: NO_VERSION, lww: false, isAbsent: true };
 
 function logWithRepliesFrom(nodes: readonly string[]): CounterfactualLog {
   const actual = { level: 'ONE', begunAt: 0, held: HELD } as const;

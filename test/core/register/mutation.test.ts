@@ -29,13 +29,13 @@ const kinds = (outcomes: readonly Outcome[]): string[] => outcomes.map(({ kind }
 test('a put writes value, version, owner and expiry', (t) => {
   const { state, outcomes } = apply(State.absent(0), [putOperation(10, 'v', { ttlMs: 2_000 })]);
   t.is(text(state.value), 'v');
-  t.like(state, { owner, expiresAt: 2_000_010, weak: false, blind: false });
+  t.like(state, { owner, expiresAt: 2_000_010, lww: false, blind: false });
   t.deepEqual(state.version, versionOf(ballotAt(NOW), 0));
-  t.like(outcomes[0], { kind: 'applied', existed: false, replayed: false, weak: false, version: state.version });
+  t.like(outcomes[0], { kind: 'applied', existed: false, replayed: false, afterLww: false, version: state.version });
 });
 
 test("an LWW write is superseded by a later write, unless that failed or came from another process's fast clock", (t) => {
-  const late = putOperation(10, 'late', { form: 'latency' });
+  const late = putOperation(10, 'late', { form: 'lww' });
   const ofOther = (op: Operation): Operation => ({ ...op, id: { ...op.id, incarnation: '2'.repeat(16) } });
   const valueAfter = (op: Operation): string | null => text(apply(after(op), [late]).state.value);
   t.is(valueAfter(putOperation(9, 'earlier')), 'late');
@@ -173,19 +173,19 @@ test("a key's deduplication history survives the expiry of its value", (t) => {
   t.like(apply(state, [put]).outcomes[0], { kind: 'applied', replayed: true });
 });
 
-test('overwriting a last-writer-wins value reports its weak-consistency flag and clears it', (t) => {
-  const weak = lwwState(putOperation(10, 'v', { form: 'latency' }));
-  const { state, outcomes } = apply(weak, [putOperation(20, 'w')]);
-  t.like(outcomes[0], { kind: 'applied', weak: true });
-  t.false(state.weak);
-  t.like(apply(state, [putOperation(30, 'x')]).outcomes[0], { weak: false });
+test('overwriting a last-writer-wins value reports its last-writer-wins flag and clears it', (t) => {
+  const lww = lwwState(putOperation(10, 'v', { form: 'lww' }));
+  const { state, outcomes } = apply(lww, [putOperation(20, 'w')]);
+  t.like(outcomes[0], { kind: 'applied', afterLww: true });
+  t.false(state.lww);
+  t.like(apply(state, [putOperation(30, 'x')]).outcomes[0], { afterLww: false });
 });
 
-test("a failed conditional write keeps the value's weak-consistency flag", (t) => {
-  const weak = lwwState(putOperation(10, 'v', { form: 'latency' }));
-  const { state, outcomes } = apply(weak, [putOperation(20, 'w', { expect: 'absent' })]);
-  t.like(outcomes[0], { kind: 'mismatch', weak: true });
-  t.true(state.weak);
+test("a failed conditional write keeps the value's last-writer-wins flag", (t) => {
+  const lww = lwwState(putOperation(10, 'v', { form: 'lww' }));
+  const { state, outcomes } = apply(lww, [putOperation(20, 'w', { expect: 'absent' })]);
+  t.like(outcomes[0], { kind: 'mismatch', afterLww: true });
+  t.true(state.lww);
 });
 
 test('a batch that is empty or holds only retries returns the same state object', (t) => {
@@ -196,20 +196,20 @@ test('a batch that is empty or holds only retries returns the same state object'
 });
 
 test('the state of an LWW write depends only on its operation', (t) => {
-  const put = putOperation(10, 'v', { form: 'latency', ttlMs: 5 });
+  const put = putOperation(10, 'v', { form: 'lww', ttlMs: 5 });
   const state = lwwState(put);
-  t.true(sameState(state, lwwState(putOperation(10, 'v', { form: 'latency', ttlMs: 5 }))));
-  t.like(state, { blind: true, weak: true, owner: null, windowFloor: 10, expiresAt: 5_010 });
+  t.true(sameState(state, lwwState(putOperation(10, 'v', { form: 'lww', ttlMs: 5 }))));
+  t.like(state, { blind: true, lww: true, owner: null, windowFloor: 10, expiresAt: 5_010 });
   t.deepEqual(state.version, versionOf(put.id, 0));
   t.like(apply(state, [put]).outcomes[0], { kind: 'applied', replayed: true });
-  t.is(lwwState(deleteOperation(10, { form: 'latency' })).value, null);
+  t.is(lwwState(deleteOperation(10, { form: 'lww' })).value, null);
 });
 
-test('a retried write reports the same weak-consistency flag as its first attempt', (t) => {
+test('a retried write reports the same last-writer-wins flag as its first attempt', (t) => {
   const put = putOperation(20, 'w');
-  const { state } = apply(lwwState(putOperation(10, 'v', { form: 'latency' })), [put]);
-  t.false(state.weak);
-  t.like(apply(state, [put]).outcomes[0], { replayed: true, weak: true });
+  const { state } = apply(lwwState(putOperation(10, 'v', { form: 'lww' })), [put]);
+  t.false(state.lww);
+  t.like(apply(state, [put]).outcomes[0], { replayed: true, afterLww: true });
 });
 
 test('a retried conditional delete is deduplicated for any condition', (t) => {

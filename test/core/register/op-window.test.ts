@@ -11,7 +11,7 @@ const anyEntry = (times: fc.Arbitrary<number>): fc.Arbitrary<WindowEntry> =>
     fingerprint: fc.integer({ min: 0, max: 0xffffffff }),
     applied: fc.boolean(),
     existed: fc.boolean(),
-    weak: fc.boolean(),
+    afterLww: fc.boolean(),
     version: anyVersion,
   });
 
@@ -167,7 +167,7 @@ test('deduplication entries from one client and coordinator take 21 bytes each, 
     fingerprint: 7,
     applied: true,
     existed: true,
-    weak: false,
+    afterLww: false,
     version: { time: opIncarnation === client ? 5 : opTime, incarnation: owner, sub: opTime, index: 0 },
   });
   const mixed = windowOf([by(1, 'a'.repeat(16)), by(2, 'b'.repeat(16)), by(3, client)]);

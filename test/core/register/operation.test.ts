@@ -27,7 +27,7 @@ test('payloads that differ in any part have different fingerprints', (t) => {
 
 test("a payload's fingerprint does not depend on the operation's id or replication mode", (t) => {
   for (const mutation of payloads) {
-    const other = makeOperation({ ...id, time: 2_000 }, 'latency', mutation);
+    const other = makeOperation({ ...id, time: 2_000 }, 'lww', mutation);
     t.is(makeOperation(id, 'consensus', mutation).fingerprint, other.fingerprint);
   }
 });

@@ -36,6 +36,6 @@ export function deleteOperation(opTime: number, options: Omit<PutOptions, 'ttlMs
 
 /** Returns a copy of the state with some fields replaced. */
 export function stateWith(state: State, changes: Partial<StateFields>): State {
-  const { version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor } = state;
-  return new State({ version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor, ...changes });
+  const { version, value, encoding, expiresAt, owner, blind, lww, window, windowFloor } = state;
+  return new State({ version, value, encoding, expiresAt, owner, blind, lww, window, windowFloor, ...changes });
 }

@@ -46,7 +46,7 @@ test("a key's owner skips the prepare round by using the next ballot after the a
 test('a write that may fall back to last-writer-wins never commits under a ballot older than its operation id', (t) => {
   const blind = putOperation(300, 'w', { form: 'blind' });
   t.is(ownerBallot(HELD, { self: SELF, operation: blind }), undefined);
-  const below = putOperation(60, 'w', { form: 'latency' });
+  const below = putOperation(60, 'w', { form: 'lww' });
   t.deepEqual(ownerBallot(HELD, { self: SELF, operation: below }), successor(P));
 });
 

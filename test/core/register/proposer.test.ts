@@ -47,7 +47,7 @@ test("a state that supersedes an LWW write is recommitted above that write's bal
   // prepare round.
   const context = { ballot: P, owner: OTHER, now: 900, windowSize: 8, lifetime: 1_000_000 };
   const { state } = applyOperations(State.absent(0), [putOperation(400, 'later')], context);
-  const proposer = newProposer([putOperation(300, 'w', { form: 'latency' })]);
+  const proposer = newProposer([putOperation(300, 'w', { form: 'lww' })]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n1', promise(P, state), 900);
   t.like(proposer.onReply(proposer.attempt, 'n2', promise(P, state), 900), { do: 'accept', ballot: B, state });
@@ -119,7 +119,7 @@ test("if replicas disagree, a retried write's recorded outcome is committed befo
 });
 
 test("adopting a last-writer-wins state advances the deduplication cutoff to the majority's latest operation", (t) => {
-  const blind = lwwState(putOperation(90, 'v', { form: 'latency' }));
+  const blind = lwwState(putOperation(90, 'v', { form: 'lww' }));
   const proposer = newProposer([putOperation(150, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', promise(ballotAt(90), blind, { maxOpTime: 90 }), 900);
@@ -163,7 +163,7 @@ test('the coordinator becomes the owner if the primary did not reply', (t) => {
 });
 
 test("a round with no operations preserves the key's owner, version, consistency flag and deduplication history", (t) => {
-  const state = stateWith(afterPut(P, 'v'), { owner: OTHER, weak: true });
+  const state = stateWith(afterPut(P, 'v'), { owner: OTHER, lww: true });
   const step = nextStep(identityRound(promise(P, state), promise(NO_BALLOT, null)), 'accept');
   t.true(sameState(step.state, state));
   t.deepEqual(step.ballot, B);

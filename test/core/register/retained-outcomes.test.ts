@@ -7,7 +7,13 @@ import { retainedOf, retainedOutcomeAt, TIME } from '../../conformance/records.j
 test('an entry keeps every kind of result and idempotency key', (t) => {
   for (const counter of [undefined, 0, Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER, ...COUNTER_FAILURES])
     for (const idempotencyKey of ['a', '\ufeff;\n😀', '東'.repeat(255)]) {
-      const entry = { ...retainedOutcomeAt(9), counter, idempotencyKey, applied: counter === 0, weak: counter !== 0 };
+      const entry = {
+        ...retainedOutcomeAt(9),
+        counter,
+        idempotencyKey,
+        applied: counter === 0,
+        afterLww: counter !== 0,
+      };
       const retained = retainedOf(2).with(entry, TIME);
       t.true(retained.isWellFormed);
       t.deepEqual(retained.find({ time: entry.opTime, incarnation: entry.opIncarnation }), entry);

@@ -9,7 +9,7 @@ const entry = {
   fingerprint: 1,
   applied: true,
   existed: false,
-  weak: false,
+  afterLww: false,
   version: { time: 9, incarnation: 'b'.repeat(16), sub: 0, index: 0 },
 };
 const window = OpWindow.EMPTY.append(entry, 4, 0).window;
@@ -20,7 +20,7 @@ const fields: StateFields = {
   expiresAt: 100,
   owner: { node: 'n1', incarnation: '1'.repeat(16) },
   blind: false,
-  weak: false,
+  lww: false,
   window,
   windowFloor: 30,
 };
@@ -41,7 +41,7 @@ const differences: readonly Partial<StateFields>[] = [
   { owner: { node: 'n2', incarnation: '1'.repeat(16) } },
   { owner: { node: 'n1', incarnation: '2'.repeat(16) } },
   { blind: true },
-  { weak: true },
+  { lww: true },
   { window: OpWindow.EMPTY },
   { windowFloor: 31 },
 ];
@@ -72,5 +72,5 @@ test('only a value with an expiry time expires', (t) => {
 });
 
 test('the state of an absent key has no value, no owner and the given deduplication cutoff time', (t) => {
-  t.like(State.absent(7), { value: null, owner: null, blind: false, weak: false, windowFloor: 7, expiresAt: 0 });
+  t.like(State.absent(7), { value: null, owner: null, blind: false, lww: false, windowFloor: 7, expiresAt: 0 });
 });

@@ -13,7 +13,7 @@ import { ballotAt, putOperation } from '../register/operations.js';
 import { formatBallot } from '../../sim/checkers/transcript.js';
 
 export type ModelStep =
-  | { readonly kind: 'latency'; readonly coordinator: number; readonly reaches: readonly number[] }
+  | { readonly kind: 'lww'; readonly coordinator: number; readonly reaches: readonly number[] }
   | {
       readonly kind: 'consensus' | 'identity';
       readonly prepares: readonly number[];
@@ -58,7 +58,7 @@ export class PartitionModel {
   run(step: ModelStep): void {
     this.#time += 10;
     switch (step.kind) {
-      case 'latency':
+      case 'lww':
         this.#latency(step.coordinator, step.reaches);
         break;
       case 'consensus':
@@ -94,7 +94,7 @@ export class PartitionModel {
   }
 
   #latency(coordinator: number, reaches: readonly number[]): void {
-    const operation = putOperation(this.#time, `v${this.#time}`, { form: 'latency' });
+    const operation = putOperation(this.#time, `v${this.#time}`, { form: 'lww' });
     const held = { ballot: operation.id, state: lwwState(operation) };
     const base = this.#records[coordinator]!.accepted;
     this.#made(held, base);

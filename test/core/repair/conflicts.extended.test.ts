@@ -15,7 +15,7 @@ import { ballotAt, putOperation } from '../register/operations.js';
 const UNKNOWN: Evidence = { settledUntil: 0, base: null, isLive: false };
 
 function latency(time: number): Held {
-  const operation = putOperation(time, `v${time}`, { form: 'latency' });
+  const operation = putOperation(time, `v${time}`, { form: 'lww' });
   return { ballot: operation.id, state: lwwState(operation) };
 }
 
@@ -144,7 +144,7 @@ const REPLICAS = 3;
 const anySome = fc.subarray([0, 1, 2], { minLength: 1 });
 const anyMajority = fc.subarray([0, 1, 2], { minLength: 2 });
 const anyStep: fc.Arbitrary<ModelStep> = fc.oneof(
-  fc.record({ kind: fc.constant('latency' as const), coordinator: fc.nat(REPLICAS - 1), reaches: anySome }),
+  fc.record({ kind: fc.constant('lww' as const), coordinator: fc.nat(REPLICAS - 1), reaches: anySome }),
   fc.record({ kind: fc.constant('consensus' as const), prepares: anyMajority, reaches: anySome }),
   fc.record({ kind: fc.constant('identity' as const), prepares: anyMajority, reaches: anySome }),
   fc.record({ kind: fc.constant('owner' as const), coordinator: fc.nat(REPLICAS - 1), reaches: anySome }),
@@ -179,16 +179,16 @@ test('conflict detection misses no lost acknowledged write in random schedules',
 const found: Readonly<Record<string, readonly ModelStep[]>> = {
   'recommitting an absent key, then an LWW write on another replica': [
     { kind: 'identity', prepares: [1, 2], reaches: [0, 2] },
-    { kind: 'latency', coordinator: 1, reaches: [0] },
+    { kind: 'lww', coordinator: 1, reaches: [0] },
   ],
   'recommitting a value, then an LWW write by a replica that held the original ballot': [
     { kind: 'consensus', prepares: [0, 2], reaches: [1, 2] },
     { kind: 'identity', prepares: [0, 2], reaches: [0] },
-    { kind: 'latency', coordinator: 1, reaches: [0, 2] },
+    { kind: 'lww', coordinator: 1, reaches: [0, 2] },
   ],
   'recommitting a value after a newer LWW write that the next round adopts': [
     { kind: 'identity', prepares: [1, 2], reaches: [2] },
-    { kind: 'latency', coordinator: 0, reaches: [0] },
+    { kind: 'lww', coordinator: 0, reaches: [0] },
     { kind: 'repair', from: 2, to: 1 },
     { kind: 'owner', coordinator: 1, reaches: [2] },
     { kind: 'identity', prepares: [1, 2], reaches: [1] },

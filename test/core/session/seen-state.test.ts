@@ -47,7 +47,7 @@ test('a session rejects an older version that was recommitted under a higher bal
 });
 
 test('a session accepts an LWW write with an older version if its history includes the version that the session saw', (t) => {
-  const minted = { ...putOperation(15, 'late'), form: 'latency' as const };
+  const minted = { ...putOperation(15, 'late'), form: 'lww' as const };
   const read = after(NOTHING, ballotAt(20), put(14, 'a'));
   const on = after(read, ballotAt(30), minted);
   t.true(on.state.version.time < read.accepted.time);
@@ -76,7 +76,7 @@ test('if the session saw no version, only ballots are compared', (t) => {
 
 test('session reads never return to an earlier version', (t) => {
   // Writes reach random replicas, and any state that a replica holds may be recommitted under a higher ballot.
-  const step = fc.record({ kind: fc.constantFrom('latency', 'consensus', 'identity'), at: fc.nat(2), from: fc.nat(2) });
+  const step = fc.record({ kind: fc.constantFrom('lww', 'consensus', 'identity'), at: fc.nat(2), from: fc.nat(2) });
   const plan = fc.array(fc.tuple(step, fc.nat(2)), { maxLength: 40 });
   fc.assert(
     fc.property(plan, (steps) => {
@@ -86,8 +86,8 @@ test('session reads never return to an earlier version', (t) => {
       for (const [index, [{ kind, at, from }, reader]] of steps.entries()) {
         const time = 10 + index * 10;
         const base = replicas[from];
-        if (kind === 'latency') {
-          const operation = { ...putOperation(time, `v${index}`), form: 'latency' as const };
+        if (kind === 'lww') {
+          const operation = { ...putOperation(time, `v${index}`), form: 'lww' as const };
           replicas[at] = { accepted: operation.id, state: lwwState(operation) };
         } else if (kind === 'consensus')
           replicas[at] = after(base ?? NOTHING, ballotAt(time), put(time - 1, `v${index}`));

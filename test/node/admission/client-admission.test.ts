@@ -21,7 +21,7 @@ function put(bytes: number): Request {
   const mutation = { kind: 'put', value: new Uint8Array(bytes), encoding: 'bytes', ttlMs: 0, expect: null } as const;
   const id = { time: 1, node: 'client', incarnation: '00000000000000cc', sub: 0 };
   const operation = makeOperation(id, 'consensus', mutation);
-  return { kind: 'mutate', key: 'k', level: 'ONE', name: null, timeoutMs: 1_000, operation };
+  return { kind: 'mutate', key: 'k', level: 'ONE', idempotencyKey: null, timeoutMs: 1_000, operation };
 }
 
 test('each client has its own rate limit and receives an exact retry delay', (t) => {

@@ -86,7 +86,7 @@ test('deletes, expiry and tombstone collection continue on three critical disks'
   cluster.written('n1', 'old', 'value', 'ALL');
   cluster.mutated(cluster.put('n1', 'expiring', 'value', { ttlMs: 5_000, level: 'ALL' }));
   setLevel(cluster, 'critical', 'n1', 'n2', 'n3');
-  t.true(cluster.mutated(cluster.delete('n2', 'old', { name: 'once' })).existed);
+  t.true(cluster.mutated(cluster.delete('n2', 'old', { idempotencyKey: 'once' })).existed);
   cluster.timeline.advance(130_000);
   for (const id of ['n1', 'n2', 'n3'])
     t.deepEqual([storedAt(cluster, id, 'old'), storedAt(cluster, id, 'expiring')], [undefined, undefined]);

@@ -7,7 +7,7 @@ import { mutated } from '../../client/fake-cluster.js';
 import { putOperation } from '../../core/register/operations.js';
 
 function put(value: string, timeoutMs: number): MutateRequest {
-  return { kind: 'mutate', key: 'k', operation: putOperation(1, value), level: null, name: null, timeoutMs };
+  return { kind: 'mutate', key: 'k', operation: putOperation(1, value), level: null, idempotencyKey: null, timeoutMs };
 }
 
 const LARGE = 'x'.repeat(VALUE_BYTES_MAX);

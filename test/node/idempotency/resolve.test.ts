@@ -13,8 +13,8 @@ function look(
   of: Operation | string,
   level: 'QUORUM' | 'ALL' = 'QUORUM',
 ): Answer {
-  const [id, name] = typeof of === 'string' ? [putOperation(cluster.opTime(), '').id, of] : [of.id, null];
-  return cluster.mutate(node, key, makeOperation(id, 'consensus', LOOK_UP), { level, name });
+  const [id, idempotencyKey] = typeof of === 'string' ? [putOperation(cluster.opTime(), '').id, of] : [of.id, null];
+  return cluster.mutate(node, key, makeOperation(id, 'consensus', LOOK_UP), { level, idempotencyKey });
 }
 
 function valueAt(cluster: TestCluster, node: string, key: string): string | null {
@@ -23,7 +23,7 @@ function valueAt(cluster: TestCluster, node: string, key: string): string | null
 
 test('looking up the outcome of an applied write on any node returns its version and changes nothing', (t) => {
   for (const policy of ['PC/EC', 'PA/EL'] as const) {
-    for (const form of ['consensus', 'latency'] as const) {
+    for (const form of ['consensus', 'lww'] as const) {
       const cluster = new TestCluster({ policy });
       const key = cluster.key('n1');
       const operation = putOperation(cluster.opTime(), 'v', { form });
@@ -85,9 +85,9 @@ test('looking up the outcome of a write whose condition failed reports that fail
 test('the outcome of a write older than the deduplication window is reported as unknown', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const key = cluster.key('n1');
-  const operation = putOperation(cluster.opTime(), 'early', { form: 'latency' });
+  const operation = putOperation(cluster.opTime(), 'early', { form: 'lww' });
   cluster.mutated(cluster.mutate('n1', key, operation, { level: 'ALL' }));
-  cluster.mutated(cluster.put('n1', key, 'later', { form: 'latency', level: 'ALL' }));
+  cluster.mutated(cluster.put('n1', key, 'later', { form: 'lww', level: 'ALL' }));
   t.is(cluster.error(look(cluster, 'n2', key, operation)).code, 'TOO_OLD');
   t.is(valueAt(cluster, 'n3', key), 'later');
 });
@@ -95,8 +95,8 @@ test('the outcome of a write older than the deduplication window is reported as 
 test('a delayed last-writer-wins write has no effect once all replicas have a newer write', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const key = cluster.key('n1');
-  cluster.mutated(cluster.put('n1', key, 'before', { form: 'latency', level: 'ALL' }));
-  const late = putOperation(cluster.opTime(), 'late', { form: 'latency' });
+  cluster.mutated(cluster.put('n1', key, 'before', { form: 'lww', level: 'ALL' }));
+  const late = putOperation(cluster.opTime(), 'late', { form: 'lww' });
   cluster.timeline.advance(5);
   t.is(cluster.error(look(cluster, 'n2', key, late, 'ALL')).code, 'CONDITION_FAILED');
   t.true(cluster.mutated(cluster.mutate('n1', key, late, { level: 'ONE' })).receipt.superseded);
@@ -114,7 +114,7 @@ test('the outcome of a write is found by its idempotency key even if it was neve
     if (frame.messages.some((message) => message.key === key)) isWritten = true;
     return !isWritten || frame.messages.every((message) => message.key === key);
   };
-  const put = cluster.put('n1', key, 'v', { name: 'order', level: 'QUORUM', timeoutMs: 1_000 });
+  const put = cluster.put('n1', key, 'v', { idempotencyKey: 'order', level: 'QUORUM', timeoutMs: 1_000 });
   const { version } = cluster.mutated(put);
   cluster.network.passes = () => true;
   cluster.network.isolate('n1');
@@ -130,7 +130,10 @@ test('looking up an unused idempotency key blocks later writes with that key', (
   const key = cluster.key('n1');
   t.like(cluster.error(look(cluster, 'n2', key, 'order')), { code: 'CONDITION_FAILED', definite: true });
   t.is(cluster.error(look(cluster, 'n3', key, 'order')).code, 'CONDITION_FAILED');
-  t.like(cluster.error(cluster.put('n1', key, 'v', { name: 'order' })), { code: 'OP_MISMATCH', definite: true });
+  t.like(cluster.error(cluster.put('n1', key, 'v', { idempotencyKey: 'order' })), {
+    code: 'OP_MISMATCH',
+    definite: true,
+  });
   t.is(valueAt(cluster, 'n2', key), null);
 });
 
@@ -140,14 +143,14 @@ test('an outcome lookup decides an idempotent write left by a crashed node, whic
   cluster.written('n1', key, 'before', 'ALL');
   cluster.network.passes = ({ from, frame }) =>
     from !== 'n1' || !isAccept(frame) || frame.messages.every((message) => message.key !== key);
-  t.is(cluster.error(cluster.put('n1', key, 'v', { name: 'order', timeoutMs: 300 })).code, 'OUTCOME_UNKNOWN');
+  t.is(cluster.error(cluster.put('n1', key, 'v', { idempotencyKey: 'order', timeoutMs: 300 })).code, 'OUTCOME_UNKNOWN');
   cluster.network.passes = () => true;
   cluster.network.isolate('n1');
   cluster.timeline.advance(1_500);
   t.is(cluster.error(look(cluster, 'n2', key, 'order')).code, 'CONDITION_FAILED');
   cluster.network.reconnect('n1');
   cluster.timeline.advance(2_000);
-  const again = cluster.error(cluster.put('n1', key, 'v', { name: 'order' }));
+  const again = cluster.error(cluster.put('n1', key, 'v', { idempotencyKey: 'order' }));
   t.true(again.definite, again.message);
   t.is(valueAt(cluster, 'n3', key), 'before');
 });
@@ -155,7 +158,7 @@ test('an outcome lookup decides an idempotent write left by a crashed node, whic
 test('looking up an idempotency key that was used for a different key reports a mismatch', (t) => {
   const cluster = new TestCluster();
   const [key, other] = [cluster.key('n1'), cluster.key('n2')];
-  cluster.mutated(cluster.put('n1', key, 'v', { name: 'order' }));
+  cluster.mutated(cluster.put('n1', key, 'v', { idempotencyKey: 'order' }));
   t.is(cluster.error(look(cluster, 'n1', other, 'order')).code, 'OP_MISMATCH');
 });
 

@@ -25,7 +25,7 @@ function writesOnlyHere(cluster: TestCluster, key: string, count: number): void 
   cluster.network.passes = ({ from, frame }) => from !== 'n1' || !isAccept(frame);
   for (let index = 0; index < count; index += 1) {
     cluster.timeline.advance(100);
-    cluster.mutated(cluster.put('n1', key, `value ${index}`, { level: 'ONE', form: 'latency' }));
+    cluster.mutated(cluster.put('n1', key, `value ${index}`, { level: 'ONE', form: 'lww' }));
   }
 }
 
@@ -159,8 +159,8 @@ test('writes that need consensus at every level are not sampled', (t) => {
   const key = cluster.key('n1');
   const { version } = cluster.mutated(cluster.put('n1', key, 'created', { expect: 'absent' }));
   cluster.mutated(cluster.put('n1', key, 'replaced', { expect: version }));
-  cluster.mutated(cluster.put('n1', key, 'once', { name: 'order-1' }));
-  cluster.mutated(cluster.put('n2', key, 'forwarded', { name: 'order-2' }));
+  cluster.mutated(cluster.put('n1', key, 'once', { idempotencyKey: 'order-1' }));
+  cluster.mutated(cluster.put('n2', key, 'forwarded', { idempotencyKey: 'order-2' }));
   for (const id of ['n1', 'n2', 'n3']) t.like(next(cluster, id).counterfactual, { reads: 0, writes: 0 }, id);
   cluster.written('n1', key, 'plain');
   t.is(next(cluster, 'n1').counterfactual.writes, 1);

@@ -89,7 +89,7 @@ test('live statistics report the hinted handoff backlog for each target node', (
   const key = cluster.key('n1', 'n2', 'n3');
   cluster.network.isolate('n3');
   cluster.timeline.advance(1_500);
-  cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', form: 'latency' }));
+  cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', form: 'lww' }));
   const { samples } = watched(cluster, 'n4');
   cluster.timeline.advance(1_000);
   t.like(samples[0]!.hints[0], { target: 'n3', kept: 1 });

@@ -61,7 +61,7 @@ test('receipts claim a stronger guarantee only after all divergent keys are repa
   const keys = Array.from({ length: 25 }, () => cluster.key());
   cluster.network.isolate('n3');
   cluster.timeline.advance(2_000);
-  for (const key of keys) cluster.mutated(cluster.put('n1', key, 'v', { form: 'latency', level: 'ONE' }));
+  for (const key of keys) cluster.mutated(cluster.put('n1', key, 'v', { form: 'lww', level: 'ONE' }));
   // Reconnect n3 while its missed writes are still too recent for anti-entropy to repair.
   cluster.network.reconnect('n3');
   cluster.timeline.advance(400);
@@ -148,7 +148,7 @@ test('a policy change names the dead node that blocks it, and changing to PA/EL 
   cluster.timeline.advance(1_000);
   t.like(reports.at(-1), { phase: 'refused' });
   t.deepEqual(policyStates(cluster).slice(0, 2), ['PA/EL 6', 'PA/EL 6']);
-  t.true(cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', { form: 'latency' })).receipt.policy === 'PA/EL');
+  t.true(cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', { form: 'lww' })).receipt.policy === 'PA/EL');
 });
 
 test('a change to a weaker policy completes once all reachable nodes have adopted it', (t) => {
@@ -159,5 +159,5 @@ test('a change to a weaker policy completes once all reachable nodes have adopte
   cluster.timeline.settle();
   cluster.timeline.advance(1_000);
   t.like(reports.at(-1), { phase: 'announcing', waitingFor: ['n2'] });
-  t.is(cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', { form: 'latency' })).receipt.policy, 'PA/EL');
+  t.is(cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', { form: 'lww' })).receipt.policy, 'PA/EL');
 });

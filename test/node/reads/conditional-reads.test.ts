@@ -75,7 +75,7 @@ test('a read returns its ballot and whether it includes the write that the clien
 test('a last-writer-wins write that falls back to consensus reports a ballot newer than its version', (t) => {
   const cluster = new TestCluster({ forwardsWrites: false, policy: 'PC/EL' });
   const key = cluster.key('n1');
-  const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });
+  const operation = putOperation(cluster.opTime(), 'v', { form: 'lww' });
   cluster.network.passes = ({ frame }) => frame.kind === 'prepare' || frame.kind === 'heartbeat';
   cluster.put('n3', key, 'never', { timeoutMs: 60, expect: 'absent' });
   cluster.timeline.advance(100);

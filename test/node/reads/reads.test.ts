@@ -165,7 +165,7 @@ for (const policy of ['PC/EL', 'PA/EL'] as const)
     };
     const put = (value: string): Answer => {
       const operation = putOperation(cluster.opTime(), value, { form: 'consensus' });
-      return own('n1', { ...asked, kind: 'mutate', operation, name: null });
+      return own('n1', { ...asked, kind: 'mutate', operation, idempotencyKey: null });
     };
     const readWithout = (id: string, away: string): string | undefined => {
       cluster.network.passes = ({ from, to }) => from !== away && to !== away;

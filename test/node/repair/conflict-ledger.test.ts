@@ -95,7 +95,7 @@ test('sequential writes under a low-latency (EL) policy record no conflicts', (t
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key();
   for (let count = 0; count < 20; count += 1) {
-    cluster.mutated(cluster.put(`n${1 + (count % 3)}`, key, `v${count}`, { form: 'latency', level: 'ONE' }));
+    cluster.mutated(cluster.put(`n${1 + (count % 3)}`, key, `v${count}`, { form: 'lww', level: 'ONE' }));
     cluster.timeline.advance(400);
   }
   t.deepEqual(texts(ledger(cluster)), []);

@@ -108,7 +108,7 @@ test('a node receives requests again after it reconnects', (t) => {
 });
 
 for (const policy of ['PA/EC', 'PA/EL'] as const) {
-  const form = policy === 'PA/EC' ? 'blind' : 'latency';
+  const form = policy === 'PA/EC' ? 'blind' : 'lww';
   for (const level of ['QUORUM', 'ALL'] as const satisfies readonly Level[]) {
     test(`${policy}: an isolated node serves ${level} as degraded and eventual`, (t) => {
       const { cluster, key } = without(['n2', 'n3'], { policy });

@@ -45,7 +45,8 @@ test('a write with an opId takes two-phase consensus only to create its idempote
   const cluster = measuredCluster();
   const key = cluster.key('n1', 'n2');
   cluster.written('n1', key, 'a');
-  for (let i = 0; i < 20; i += 1) cluster.mutated(cluster.put('n1', key, 'b', { name: `op-${i}`, form: 'consensus' }));
+  for (let i = 0; i < 20; i += 1)
+    cluster.mutated(cluster.put('n1', key, 'b', { idempotencyKey: `op-${i}`, form: 'consensus' }));
   cluster.timeline.advance(100);
   t.like(cluster.of('n1').node.stats(), { slowRounds: 1 + 20, ownerRounds: 2 * 20 });
 });
@@ -55,7 +56,8 @@ test('the creator of an idempotency record owns it even if its primary has promi
   cluster.network.passes = ({ to, frame }) => to !== 'n3' || frame.kind !== 'prepare';
   const key = cluster.key('n1', 'n2');
   cluster.written('n1', key, 'a');
-  for (let i = 0; i < 20; i += 1) cluster.mutated(cluster.put('n1', key, 'b', { name: `op-${i}`, form: 'consensus' }));
+  for (let i = 0; i < 20; i += 1)
+    cluster.mutated(cluster.put('n1', key, 'b', { idempotencyKey: `op-${i}`, form: 'consensus' }));
   cluster.timeline.advance(100);
   t.like(cluster.of('n1').node.stats(), { slowRounds: 1 + 20, ownerRounds: 2 * 20 });
 });
@@ -67,7 +69,7 @@ test('a busy node creates idempotency records without a prepare round although i
     cluster.network.passes = ({ to, frame }) => to !== late || frame.kind !== 'prepare';
     cluster.written('n1', late === 'n2' ? key : cluster.key('n1', 'n2'), 'a');
   }
-  const put = (_: unknown, i: number) => cluster.put('n1', key, 'b', { name: `op-${i}`, form: 'consensus' });
+  const put = (_: unknown, i: number) => cluster.put('n1', key, 'b', { idempotencyKey: `op-${i}`, form: 'consensus' });
   for (const answer of Array.from({ length: 20 }, put)) cluster.mutated(answer);
   t.is(cluster.of('n1').node.stats().slowRounds, 2);
 });

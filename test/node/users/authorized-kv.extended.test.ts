@@ -82,7 +82,7 @@ test('a cached permission check does not authorize other keys, actions or users'
         const operation = { id, form: 'consensus', mutation, fingerprint: 0 } as const;
         const request: Request = isRead
           ? get
-          : { kind: 'mutate', key, level: null, operation, name: null, timeoutMs: 1 };
+          : { kind: 'mutate', key, level: null, operation, idempotencyKey: null, timeoutMs: 1 };
         guarded.execute(request, () => undefined, { client: '', connection: '', who });
         t.is(inner.asked.length > before, may(users[user]!, isRead ? 'read' : 'write', key));
       }
@@ -101,7 +101,7 @@ test('an increment needs both read and write permission', (t) => {
     makeIncrement(1),
   );
   for (const key of ['read', 'write', 'both']) {
-    const request = { kind: 'mutate', key, level: null, name: null, timeoutMs: 5, operation } as const;
+    const request = { kind: 'mutate', key, level: null, idempotencyKey: null, timeoutMs: 5, operation } as const;
     new AuthorizedKv(inner, users).execute(request, () => undefined, { client: '', connection: '', who });
   }
   t.deepEqual(

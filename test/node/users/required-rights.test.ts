@@ -16,7 +16,7 @@ const KEY = 'a/1';
 const VALUE = { value: new Uint8Array(1), encoding: 'bytes', ttlMs: 0 } as const;
 const PUT: Mutation = { kind: 'put', ...VALUE, expect: null };
 const EXPECTATIONS = [null, 'absent', VERSION] as const;
-const NAMES = [null, 'order 7'];
+const IDEMPOTENCY_KEYS = [null, 'order 7'];
 const RESERVATIONS = (['acquire', 'release', 'observe'] as const).map((action) => ({ client: 'c', action }));
 
 const USERS = {
@@ -51,9 +51,9 @@ function allowed(request: Request): string[] {
   });
 }
 
-function write(mutation: Mutation, name: string | null = null): Request {
+function write(mutation: Mutation, idempotencyKey: string | null = null): Request {
   const operation = makeOperation(ID, 'consensus', mutation);
-  return { kind: 'mutate', key: KEY, level: null, operation, name, timeoutMs: 5 };
+  return { kind: 'mutate', key: KEY, level: null, operation, idempotencyKey, timeoutMs: 5 };
 }
 
 test('a read needs read permission with any flags, and write permission too if it has a reservation', (t) => {
@@ -79,9 +79,9 @@ test('a write needs write permission with any flags, and an increment needs read
     { kind: 'delete', expect },
   ]);
   for (const mutation of [...conditional, LOOK_UP, makeIncrement(1)])
-    for (const name of NAMES)
+    for (const idempotencyKey of IDEMPOTENCY_KEYS)
       for (const reservation of [undefined, ...RESERVATIONS]) {
-        const request = { ...write(mutation, name), reservation };
+        const request = { ...write(mutation, idempotencyKey), reservation };
         t.deepEqual(allowed(request), mutation.kind === 'increment' ? BOTH : WRITERS, JSON.stringify(request));
       }
 });
@@ -90,16 +90,17 @@ test('an item of a transaction needs write permission if it writes, and read per
   for (const action of TRANSACTION_ACTIONS.filter((one) => one !== 'resolve'))
     for (const expect of EXPECTATIONS)
       for (const change of [null, VALUE, { ...VALUE, value: null }, { ...VALUE, ttlMs: KEEP_EXPIRY }, makeIncrement(1)])
-        for (const name of NAMES) {
-          const request = write(transactionOf(action, [{ key: KEY, expect, write: change }]), name);
-          const forCheck = name === null ? READERS : BOTH;
+        for (const idempotencyKey of IDEMPOTENCY_KEYS) {
+          const request = write(transactionOf(action, [{ key: KEY, expect, write: change }]), idempotencyKey);
+          const forCheck = idempotencyKey === null ? READERS : BOTH;
           const forWrite = action === 'snapshot' || isAddition(change) ? BOTH : WRITERS;
           t.deepEqual(allowed(request), change === null ? forCheck : forWrite, JSON.stringify(request));
         }
 });
 
 test('resolving a transaction needs write permission on some prefix', (t) => {
-  for (const name of NAMES) t.deepEqual(allowed(write(transactionOf('resolve', []), name)), [...WRITERS, 'stranger']);
+  for (const idempotencyKey of IDEMPOTENCY_KEYS)
+    t.deepEqual(allowed(write(transactionOf('resolve', []), idempotencyKey)), [...WRITERS, 'stranger']);
 });
 
 test("a replayed increment's result reaches only users who may read the key", (t) => {
@@ -111,10 +112,10 @@ test("a replayed increment's result reaches only users who may read the key", (t
   ] as const;
   for (const replay of replays)
     for (const mutation of [LOOK_UP, PUT])
-      for (const name of NAMES) {
+      for (const idempotencyKey of IDEMPOTENCY_KEYS) {
         const inner = Object.assign(new FakeKv(), { override: replay });
-        t.deepEqual(replyTo('both', write(mutation, name), inner), replay);
-        t.deepEqual(replyTo('writer', write(mutation, name), inner), { ...replay, counter: undefined });
+        t.deepEqual(replyTo('both', write(mutation, idempotencyKey), inner), replay);
+        t.deepEqual(replyTo('writer', write(mutation, idempotencyKey), inner), { ...replay, counter: undefined });
       }
 });
 

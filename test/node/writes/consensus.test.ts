@@ -55,7 +55,7 @@ test('a write takes an extra round if it must follow a write that the client saw
     cluster.timeline.advance(1_000);
     // Keep writes at ONE on n3 from replicating.
     cluster.network.passes = ({ from, frame }) => from !== 'n3' || !isAccept(frame);
-    const mine = cluster.mutated(cluster.put('n3', key, 'first', { form: 'latency', level: 'ONE' }));
+    const mine = cluster.mutated(cluster.put('n3', key, 'first', { form: 'lww', level: 'ONE' }));
     const more = above ? { above: mine.accepted } : {};
     const later = cluster.mutated(cluster.put('n1', key, 'second', { level: 'QUORUM', ...more }));
     cluster.network.passes = () => true;

@@ -4,13 +4,13 @@ import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
-const LATENCY = { form: 'latency', level: 'ONE' } as const;
+const LWW = { form: 'lww', level: 'ONE' } as const;
 
 test('a write at ONE returns after one durable copy and replicates in the background', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   for (const node of ['n2', 'n3']) cluster.of(node).store.holdWrites = true;
-  const reply = cluster.mutated(cluster.put('n1', key, 'v', LATENCY));
+  const reply = cluster.mutated(cluster.put('n1', key, 'v', LWW));
   t.like(reply.receipt, {
     guarantee: 'eventual',
     rounds: 0,
@@ -29,7 +29,7 @@ test('a write at ONE waits until it is durable locally', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   for (const { store } of cluster.members.values()) store.holdWrites = true;
-  const answer = cluster.put('n1', key, 'v', LATENCY);
+  const answer = cluster.put('n1', key, 'v', LWW);
   cluster.timeline.advance(100);
   t.deepEqual(answer.replies, []);
   cluster.of('n1').store.release();
@@ -39,7 +39,7 @@ test('a write at ONE waits until it is durable locally', (t) => {
 test('under a low-latency (EL) policy, QUORUM waits for a majority and reports the quorum guarantee', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
-  const write = cluster.mutated(cluster.put('n1', key, 'v', { form: 'latency', level: 'QUORUM' }));
+  const write = cluster.mutated(cluster.put('n1', key, 'v', { form: 'lww', level: 'QUORUM' }));
   t.like(write.receipt, { guarantee: 'quorum', rounds: 1, durableCopies: 2, acks: 2, required: 2 });
   const read = cluster.value(cluster.get('n3', key, { level: 'QUORUM' }));
   t.like(read.receipt, { guarantee: 'quorum', acks: 2, required: 2 });
@@ -49,7 +49,7 @@ test('under a low-latency (EL) policy, QUORUM waits for a majority and reports t
 test('under a low-latency (EL) policy, the default level is ONE, with eventual consistency', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
-  t.like(cluster.mutated(cluster.put('n1', key, 'v', { form: 'latency' })).receipt, {
+  t.like(cluster.mutated(cluster.put('n1', key, 'v', { form: 'lww' })).receipt, {
     level: 'ONE',
     guarantee: 'eventual',
   });
@@ -58,7 +58,7 @@ test('under a low-latency (EL) policy, the default level is ONE, with eventual c
 
 test('under a consistent (EC) policy, a write at ONE guarantees only eventual consistency', (t) => {
   const cluster = new TestCluster();
-  const reply = cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', LATENCY));
+  const reply = cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', LWW));
   t.is(reply.receipt.guarantee, 'eventual');
 });
 
@@ -66,7 +66,7 @@ test('a read of divergent replicas counts replies and copies of the returned val
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   cluster.network.passes = ({ frame }) => !isAccept(frame);
-  cluster.mutated(cluster.put('n1', key, 'v', LATENCY));
+  cluster.mutated(cluster.put('n1', key, 'v', LWW));
   const read = cluster.value(cluster.get('n2', key, { level: 'QUORUM' }));
   t.like(read.receipt, { acks: 2, required: 2, durableCopies: 1, guarantee: 'quorum' });
 });
@@ -74,8 +74,8 @@ test('a read of divergent replicas counts replies and copies of the returned val
 test('the last writer wins: an older write is superseded, and its receipt says so', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
-  const older = putOperation(cluster.opTime(), 'older', { form: 'latency' });
-  cluster.mutated(cluster.put('n1', key, 'newer', { form: 'latency', level: 'ALL' }));
+  const older = putOperation(cluster.opTime(), 'older', { form: 'lww' });
+  cluster.mutated(cluster.put('n1', key, 'newer', { form: 'lww', level: 'ALL' }));
   const reply = cluster.mutated(cluster.mutate('n2', key, older, { level: 'QUORUM' }));
   t.like(reply.receipt, { superseded: true, durableCopies: 0, acks: 2 });
   t.is(text(cluster.value(cluster.get('n3', key)).value), 'newer');
@@ -84,9 +84,9 @@ test('the last writer wins: an older write is superseded, and its receipt says s
 test('the answer "superseded" waits until the newer state is durable', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
-  const older = putOperation(cluster.opTime(), 'older', { form: 'latency' });
+  const older = putOperation(cluster.opTime(), 'older', { form: 'lww' });
   for (const { store } of cluster.members.values()) store.holdWrites = true;
-  cluster.put('n1', key, 'newer', LATENCY);
+  cluster.put('n1', key, 'newer', LWW);
   cluster.timeline.settle();
   const answer = cluster.mutate('n1', key, older, { level: 'ONE' });
   cluster.timeline.advance(100);
@@ -98,7 +98,7 @@ test('the answer "superseded" waits until the newer state is durable', (t) => {
 test('a retried last-writer-wins write keeps its version', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
-  const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });
+  const operation = putOperation(cluster.opTime(), 'v', { form: 'lww' });
   const first = cluster.mutated(cluster.mutate('n1', key, operation, { level: 'ONE' }));
   const again = cluster.mutated(cluster.mutate('n2', key, operation, { level: 'ALL' }));
   t.deepEqual(first.version, versionOf(operation.id, 0));
@@ -109,7 +109,7 @@ test('a retried last-writer-wins write keeps its version', (t) => {
 test('a last-writer-wins write blocked by a Paxos promise uses consensus and reports the quorum guarantee', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
-  const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });
+  const operation = putOperation(cluster.opTime(), 'v', { form: 'lww' });
   cluster.network.passes = ({ frame }) => !isAccept(frame);
   cluster.network.passes = ({ from, frame }) => from !== 'n3' || frame.kind === 'prepare' || frame.kind === 'heartbeat';
   const prepared = cluster.put('n3', key, 'never', { timeoutMs: 60, expect: versionOf(operation.id, 7) });
@@ -124,7 +124,7 @@ test('a last-writer-wins write blocked by a Paxos promise uses consensus and rep
 test('an operation that follows a last-writer-wins write guarantees only quorum, even on a retry', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
-  cluster.mutated(cluster.put('n2', key, 'weak', { form: 'latency', level: 'ALL' }));
+  cluster.mutated(cluster.put('n2', key, 'lww', { form: 'lww', level: 'ALL' }));
   t.is(cluster.value(cluster.get('n3', key)).receipt.guarantee, 'quorum');
   const operation = putOperation(cluster.opTime(), 'strong');
   t.is(cluster.mutated(cluster.mutate('n1', key, operation)).receipt.guarantee, 'quorum');
@@ -137,7 +137,7 @@ test('a conditional write is never sent as a last-writer-wins write', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v');
-  for (const form of ['latency', 'blind'] as const) {
+  for (const form of ['lww', 'blind'] as const) {
     const answer = cluster.put('n1', key, 'w', { form, level: 'ONE', expect: 'absent' });
     t.like(cluster.error(answer), { code: 'INVALID_ARGUMENT', definite: true });
   }

@@ -22,7 +22,7 @@ test('the primary coordinates consensus writes, and the receiving node counts th
   const [atPrimary, atReceiver] = [counted('n1'), counted('n3')];
   t.like(cluster.written('n3', key, 'a').receipt, { coordinator: 'n1', rounds: 1 });
   t.deepEqual([counted('n1'), counted('n3')], [atPrimary, atReceiver + 1]);
-  t.is(cluster.mutated(cluster.put('n2', key, 'b', { name: 'order-1' })).receipt.coordinator, 'n1');
+  t.is(cluster.mutated(cluster.put('n2', key, 'b', { idempotencyKey: 'order-1' })).receipt.coordinator, 'n1');
   t.is(cluster.written('n3', key, 'c', 'ONE').receipt.coordinator, 'n3');
 });
 

@@ -58,7 +58,7 @@ class BackupReadRun {
     const request: Request =
       kind === 'get'
         ? { kind, key, allowStale: false, ...CALL }
-        : { kind: 'mutate', key, operation, name: null, ...CALL };
+        : { kind: 'mutate', key, operation, idempotencyKey: null, ...CALL };
     const complete = this.#invoke({ key, kind, ...(kind === 'put' && { value }) });
     this.#replicaOf(key).execute(request, (reply) => {
       if (reply.kind === 'error') complete({ type: reply.error.definite ? 'fail' : 'unknown' });

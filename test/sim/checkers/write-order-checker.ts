@@ -19,12 +19,12 @@ export class WriteOrderChecker {
 
   answered(request: Request, reply: Reply): void {
     if (request.kind !== 'mutate' || reply.kind !== 'mutated') return;
-    const { key, operation, name } = request;
+    const { key, operation, idempotencyKey } = request;
     const { accepted, receipt } = reply;
     // After a policy change, the receipt does not show the policy under which the write was applied.
     if (receipt.policy === 'PC/EC' || this.#hasPolicyChanged) return;
     // A retry with an idempotency key has a newer operation id than the write that it replays.
-    if (name !== null && receipt.replayed) return;
+    if (idempotencyKey !== null && receipt.replayed) return;
     const lagMs = (operation.id.time - accepted.time) / 1_000;
     if (lagMs <= LAG_MAX_MS) return;
     throw new Violation(

@@ -130,7 +130,7 @@ export class SimClient {
       level,
       timeoutMs,
       operation: makeOperation(id, form, mutation),
-      name: null,
+      idempotencyKey: null,
     };
   }
 

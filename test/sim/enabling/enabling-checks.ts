@@ -75,8 +75,9 @@ class Cluster extends SimCluster {
       const write = { value: Uint8Array.of(1), encoding: 'bytes', ttlMs: 0 } as const;
       const items = ['a', 'b'].map((name) => ({ key: `${name}${this.#commits}`, expect: null, write }));
       const operation = makeOperation(node.mint(key)!, 'consensus', transactionOf('commit', items));
-      node.execute({ kind: 'mutate', key, level: 'QUORUM', operation, name: null, timeoutMs: 5_000 }, (reply) =>
-        results.push(reply.kind === 'error' ? reply.error.message : 'ok'),
+      node.execute(
+        { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs: 5_000 },
+        (reply) => results.push(reply.kind === 'error' ? reply.error.message : 'ok'),
       );
     }
     this.until(() => results.length === ids.length);

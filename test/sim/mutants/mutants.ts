@@ -68,8 +68,8 @@ const WINDOW_MUTANTS: readonly Mutant[] = [
   {
     name: 'failed compare-and-set not recorded',
     file: 'core/register/mutation',
-    find: 'record(draft, op, { applied, existed, weak }, context);',
-    by: 'if (applied) record(draft, op, { applied, existed, weak }, context);',
+    find: 'record(draft, op, { applied, existed, afterLww }, context);',
+    by: 'if (applied) record(draft, op, { applied, existed, afterLww }, context);',
   },
   {
     name: 'deduplication window lost on delete',

@@ -201,7 +201,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'weak state labelled linearizable',
     file: 'node/reads/read-receipt',
-    find: 'state?.weak === true ||',
+    find: 'state?.lww === true ||',
     by: '',
   },
   {

@@ -85,5 +85,5 @@ function writeOf(key: string, mutation: Mutation, { plan, cluster, ring }: ScanD
   const id = cluster.node(ring.primary(key)).mint(key);
   if (id === undefined) return undefined;
   const operation = makeOperation(id, formOf(plan.policy, 'ALL'), mutation);
-  return { kind: 'mutate', key, level: 'ALL', timeoutMs: WRITE_MS, operation, name: null };
+  return { kind: 'mutate', key, level: 'ALL', timeoutMs: WRITE_MS, operation, idempotencyKey: null };
 }

@@ -81,16 +81,16 @@ export const EARLY_REPLY_CHECKS: { readonly [title: string]: () => void } = {
   'a reply waits for the record under a policy with LWW writes'() {
     const [run, write] = setUp(put('6'), { policy: 'PA/EL' });
     const first = acknowledge(run, write);
-    run.flood('n1', 'latency');
+    run.flood('n1', 'lww');
     assertReplays(run, write, first);
   },
 
   'a reply waits for the record after an LWW write to the key'() {
     const [run, write] = setUp();
-    run.flood('n1', 'latency');
+    run.flood('n1', 'lww');
     run.run(100);
     const first = acknowledge(run, write);
-    run.flood('n1', 'latency');
+    run.flood('n1', 'lww');
     assertReplays(run, write, first);
   },
 

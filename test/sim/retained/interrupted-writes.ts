@@ -114,9 +114,15 @@ export class InterruptedWrites {
     return reply.version;
   }
 
-  request(via: string, key: string, mutation: Mutation, name: string | null = null, form: Form = 'consensus'): Request {
+  request(
+    via: string,
+    key: string,
+    mutation: Mutation,
+    idempotencyKey: string | null = null,
+    form: Form = 'consensus',
+  ): Request {
     const operation = makeOperation(this.cluster.node(via).mint(key)!, form, mutation);
-    return { kind: 'mutate', key, level: 'QUORUM', operation, name, timeoutMs: TIMEOUT_MS };
+    return { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey, timeoutMs: TIMEOUT_MS };
   }
 
   call(via: string, request: Request): Reply {

@@ -148,7 +148,7 @@ export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
   'an outcome that an LWW write erased stays unknown'() {
     const run = new InterruptedWrites(addTwo);
     run.interrupt();
-    run.flood('n1', 'latency');
+    run.flood('n1', 'lww');
     run.flood('n1');
     assertUnknownOrReplayed(run);
   },

@@ -61,5 +61,8 @@ export function writeOtherKeys(node: SimNode, count: number): void {
 
 function write(node: SimNode, key: string, mutation: Mutation): void {
   const operation = makeOperation(node.mint(key)!, 'consensus', mutation);
-  node.execute({ kind: 'mutate', key, level: 'QUORUM', timeoutMs: 1_000, operation, name: null }, () => undefined);
+  node.execute(
+    { kind: 'mutate', key, level: 'QUORUM', timeoutMs: 1_000, operation, idempotencyKey: null },
+    () => undefined,
+  );
 }

@@ -376,7 +376,7 @@ class Scenario {
     const { policyState } = this.#cluster.node(after('via', words) ?? 'n1');
     const form = readsState(mutation) ? 'consensus' : formOf(policyState?.policy ?? this.#policy, level);
     const operation = makeOperation({ time, node: `client-${label}`, incarnation, sub: 0 }, form, mutation);
-    return { kind: 'mutate', key, level, timeoutMs, operation, name: after('op-id', words) ?? null };
+    return { kind: 'mutate', key, level, timeoutMs, operation, idempotencyKey: after('op-id', words) ?? null };
   }
 
   #expectation(named: string | undefined): Expectation | null {

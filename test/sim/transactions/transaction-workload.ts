@@ -150,7 +150,7 @@ export class TransactionWorkload {
     const opId = random.chance(0.4) ? name : null;
     const create = (): MutateRequest =>
       kind === 'commit'
-        ? { ...this.#request(this.#slot(), transactionOf(action, items), timeoutMs), name: opId }
+        ? { ...this.#request(this.#slot(), transactionOf(action, items), timeoutMs), idempotencyKey: opId }
         : this.#request(items[0]!.key, singleWrite(items[0]!), timeoutMs);
     const write = { step, request: create(), unresolved: 0 };
     this.#writes.set(name, write);
@@ -158,7 +158,7 @@ export class TransactionWorkload {
     const attempt = (left: number): void => {
       // Another process repeats an idempotency key under its own operation id, and in another slot.
       const request =
-        write.request.name !== null && action === 'commit' && random.chance(0.5) ? create() : write.request;
+        write.request.idempotencyKey !== null && action === 'commit' && random.chance(0.5) ? create() : write.request;
       write.unresolved += 1;
       this.#send(name, request, (reply) => {
         this.#onWriteReply(write, reply);
@@ -205,7 +205,11 @@ export class TransactionWorkload {
   #resolve(write: Write, done: (reply: Reply) => void): void {
     const { request, step } = write;
     const lookUp = request.operation.mutation.kind === 'transaction' ? transactionOf('resolve', []) : LOOK_UP;
-    const operation = makeOperation(request.name === null ? request.operation.id : this.#newId(), 'consensus', lookUp);
+    const operation = makeOperation(
+      request.idempotencyKey === null ? request.operation.id : this.#newId(),
+      'consensus',
+      lookUp,
+    );
     this.#send(`resolve ${step.name}`, { ...request, operation, timeoutMs: FINAL_TIMEOUT_MS }, (reply) => {
       if (reply.kind === 'mutated') this.#decide(write, 'applied');
       else if (isMismatch(reply)) this.#decide(write, 'notApplied');
@@ -320,7 +324,7 @@ export class TransactionWorkload {
     const operation = makeOperation(this.#newId(), 'consensus', mutation);
     // All checked versions come from linearizable reads.
     const hasFirstReads = (mutation.kind === 'transaction' && this.#random.chance(0.5)) || undefined;
-    return { kind: 'mutate', key, level: 'QUORUM', operation, name: null, timeoutMs, hasFirstReads };
+    return { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs, hasFirstReads };
   }
 
   #newId(): Ballot {

@@ -20,13 +20,13 @@ export class BusyKey {
   }
 
   /** Sends a put through each replica in `puts` and a look-up through each in `lookUps`, and returns all replies. */
-  duplicates(name: string, puts: readonly number[], lookUps: readonly number[] = []): Reply[] {
+  duplicates(idempotencyKey: string, puts: readonly number[], lookUps: readonly number[] = []): Reply[] {
     const replies: Reply[] = [];
     const collect = (reply: Reply): void => void replies.push(reply);
-    for (const replica of puts) this.#send(replica, this.#put(name), name, collect);
+    for (const replica of puts) this.#send(replica, this.#put(idempotencyKey), idempotencyKey, collect);
     if (lookUps.length > 0) this.#run(10);
     for (const replica of lookUps)
-      this.#send(replica, makeOperation(this.#put('').id, 'consensus', LOOK_UP), name, collect);
+      this.#send(replica, makeOperation(this.#put('').id, 'consensus', LOOK_UP), idempotencyKey, collect);
     this.#run(1_000, () => replies.length === puts.length + lookUps.length);
     return replies;
   }
@@ -41,9 +41,9 @@ export class BusyKey {
     return putOperation(this.#lastTime, value, { form: 'consensus' });
   }
 
-  #send(replica: number, operation: Operation, name: string | null, done: (reply: Reply) => void): void {
+  #send(replica: number, operation: Operation, idempotencyKey: string | null, done: (reply: Reply) => void): void {
     const { cluster, random } = this.#simulation;
-    const request = { kind: 'mutate', key: KEY, level: 'QUORUM', operation, name, timeoutMs: 900 } as const;
+    const request = { kind: 'mutate', key: KEY, level: 'QUORUM', operation, idempotencyKey, timeoutMs: 900 } as const;
     cluster.scheduler.atTime(random.around(0.1), undefined, () =>
       cluster.node(REPLICAS[replica]!).execute(request, done),
     );

@@ -131,8 +131,8 @@ for (const seed of upTo(3)) {
         if (!simulation.random.chance(0.03)) return simulation.random.around(20);
         if (request.kind !== 'mutate') return Infinity;
         // A write that loses all three of its attempts rightly ends as unknown.
-        lost.push(request.name);
-        return lost.filter((name) => name === request.name).length < 3 ? Infinity : 20;
+        lost.push(request.idempotencyKey);
+        return lost.filter((name) => name === request.idempotencyKey).length < 3 ? Infinity : 20;
       });
       const send = (client: Client, opId: string): Promise<{ value: string[] | undefined }> =>
         client.update('k', append(opId), { opId, timeoutMs: 30_000 });

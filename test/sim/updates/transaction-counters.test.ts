@@ -117,8 +117,9 @@ test.serial('a batch is not sent to an older replica that connects after the bat
       const id = { time: owner.now(), node: 'client', incarnation: simulation.random.hex64(), sub: 0 };
       const operation = makeOperation(id, 'consensus', makeIncrement(1));
       const replies: unknown[] = [];
-      owner.execute({ kind: 'mutate', key: 'k', level: null, operation, name: null, timeoutMs: 1_000 }, (reply) =>
-        replies.push(reply),
+      owner.execute(
+        { kind: 'mutate', key: 'k', level: null, operation, idempotencyKey: null, timeoutMs: 1_000 },
+        (reply) => replies.push(reply),
       );
       simulation.cluster.network.options.olderNodes = ['n3'];
       await simulation.until(() => replies.length > 0);

@@ -192,13 +192,13 @@ export function operationIdOf(request: Request): string {
 
 function mutateRequest(message: UnaryMutation, mutation: Mutation, minter: Minter): Request {
   const { key } = message;
-  const name = message.operationName || null;
-  const byMajority = readsState(mutation) || name !== null;
+  const idempotencyKey = message.operationName || null;
+  const byMajority = readsState(mutation) || idempotencyKey !== null;
   const level = byMajority ? majorityLevel(levelOf(message.level)) : levelOf(message.level);
   const again = message.operationId === '' ? undefined : knownOperation(message.operationId);
   const form = again?.form ?? (byMajority ? 'consensus' : minter.formOf(level));
   const operation = makeOperation(again?.id ?? minter.mint(key), form, mutation);
-  return { kind: 'mutate', key, level, operation, name, timeoutMs: timeoutOf(message) };
+  return { kind: 'mutate', key, level, operation, idempotencyKey, timeoutMs: timeoutOf(message) };
 }
 
 /**

@@ -31,10 +31,11 @@ export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): 
   const { key } = message;
   const problem = keyProblem(key);
   if (problem !== undefined) throw new CodecError(problem);
-  const [name, writeRef] = operationName === '' ? [null, knownOperation(operationId)] : [operationName, undefined];
+  const [idempotencyKey, writeRef] =
+    operationName === '' ? [null, knownOperation(operationId)] : [operationName, undefined];
   const operation = makeOperation(writeRef?.id ?? mint(key), 'consensus', LOOK_UP);
   return {
-    request: { kind: 'mutate', key, level: 'QUORUM', operation, name, timeoutMs: timeoutOf(message) },
+    request: { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey, timeoutMs: timeoutOf(message) },
     isLww: writeRef !== undefined && writeRef.form !== 'consensus',
   };
 }

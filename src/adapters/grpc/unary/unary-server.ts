@@ -238,7 +238,7 @@ export class UnaryServer {
       else answer(null, replyMessage(reply, operationId), reply.kind === 'mutated' ? 0 : replyBytes(reply));
     };
     const execute: Kv['execute'] = (attempt, then) => executeHidingLockQueues(this.#kv, attempt, then, caller);
-    if (isNew && request.kind === 'mutate' && request.name === null)
+    if (isNew && request.kind === 'mutate' && request.idempotencyKey === null)
       executeNewWrite({ execute, mint: (key) => this.#minter.mint(key) }, request, done);
     else execute(request, done);
   }

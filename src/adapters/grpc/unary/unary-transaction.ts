@@ -88,8 +88,9 @@ export function executeCommit(
   const attempt = (restarts: number, id = mint(request.key)): void => {
     const timeoutMs = Math.ceil(deadlineMs - performance.now());
     execute({ ...request, operation: { ...request.operation, id }, timeoutMs }, (reply: Reply) => {
-      // The slot does not record a named commit under this id, so a look-up by id would report it as not applied.
-      const operationId = request.name === null ? formatTransactionHandle({ slot: slotNumber(request.key)!, id }) : '';
+      // The slot does not record a commit with an idempotency key under this id, so a look-up by id would miss it.
+      const operationId =
+        request.idempotencyKey === null ? formatTransactionHandle({ slot: slotNumber(request.key)!, id }) : '';
       if (reply.kind !== 'error')
         return answer(null, { ...commitReplyMessage(transaction, reply as MutateReply), operationId });
       if (isNew && reply.error.code === 'TOO_OLD' && restarts < WRITE_RESTARTS_MAX) return attempt(restarts + 1);
@@ -164,7 +165,7 @@ function requestOf(message: UnaryTransaction, transaction: Transaction, minter: 
     key,
     level: 'QUORUM',
     operation,
-    name: operationName || null,
+    idempotencyKey: operationName || null,
     timeoutMs: timeoutOf(message),
   };
 }

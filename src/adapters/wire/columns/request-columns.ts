@@ -43,7 +43,7 @@ import {
   KNOWN_BITS,
   LIST,
   MSGPACK,
-  NAMED,
+  IDEMPOTENCY_KEY,
   NO_WAIT,
   OBSERVE,
   PUT,
@@ -66,7 +66,7 @@ import { decodeTransactional, encodeTransactional } from '../transaction-codec.j
 const INCREMENT_FIELDS = ['by', 'min', 'max'] as const;
 const CLIENT_ID_LENGTH_MAX = 64;
 
-const FORMS: readonly Form[] = ['consensus', 'blind', 'latency'];
+const FORMS: readonly Form[] = ['consensus', 'blind', 'lww'];
 /** Upper limit that keeps a TTL in microseconds a safe integer. */
 const TTL_MS_MAX = 8_000_000_000_000;
 /** The TTL column value that means "keep the current expiry". */
@@ -79,7 +79,7 @@ class SparseColumns {
   readonly values: Uint8Array[] = [];
   readonly ttls: Micros[] = [];
   readonly versions: Version[] = [];
-  readonly names: string[] = [];
+  readonly identifiers: string[] = [];
   readonly limits: number[] = [];
   /** The membership epoch of each listing, or the grace period of each scan. */
   readonly members: number[] = [];
@@ -101,7 +101,7 @@ export function writeRequests(writer: FrameWriter, requests: readonly Request[])
   writeByteArrays(writer, sparse.values);
   writeIntegers(writer, sparse.ttls);
   writeVersions(writer, sparse.versions);
-  writeTexts(writer, sparse.names);
+  writeTexts(writer, sparse.identifiers);
   writeUints(writer, sparse.limits);
   writeUints(writer, sparse.members);
   writeTexts(writer, sparse.ends);
@@ -145,7 +145,7 @@ function gather(request: Request, sparse: SparseColumns): number {
 
 function gatherReservation({ reservation }: Request, sparse: SparseColumns): number {
   if (reservation === undefined) return 0;
-  sparse.names.push(reservation.client);
+  sparse.identifiers.push(reservation.client);
   if (reservation.action === 'observe') return OBSERVE;
   return reservation.action === 'acquire' ? ACQUIRE : RELEASE;
 }
@@ -161,19 +161,19 @@ function gatherGet({ level, allowStale, known, after, validation }: GetRequest, 
 }
 
 function gatherMutation(
-  { level, operation, name, above, hasFirstReads }: MutateRequest,
+  { level, operation, idempotencyKey, above, hasFirstReads }: MutateRequest,
   sparse: SparseColumns,
 ): number {
   const { mutation } = operation;
   if (above !== undefined) sparse.seenBallots.push(above);
   sparse.operations.push(operation.id);
   sparse.fingerprints.push(operation.fingerprint);
-  if (name !== null) sparse.names.push(name);
+  if (idempotencyKey !== null) sparse.identifiers.push(idempotencyKey);
   const bits =
     levelBits(level) |
     (FORMS.indexOf(operation.form) << FORM_SHIFT) |
     gatherExpectation(mutation.expect, sparse) |
-    (name === null ? 0 : NAMED) |
+    (idempotencyKey === null ? 0 : IDEMPOTENCY_KEY) |
     (hasFirstReads === true ? FIRST_READS : 0) |
     (above === undefined ? 0 : AFTER);
   return gatherPayload(mutation, bits, sparse);
@@ -209,7 +209,7 @@ class RequestColumns {
   readonly #values: readonly Uint8Array[];
   readonly #ttls: readonly number[];
   readonly #versions: readonly Version[];
-  readonly #names: readonly string[];
+  readonly #identifiers: readonly string[];
   readonly #limits: readonly number[];
   readonly #members: readonly number[];
   readonly #ends: readonly string[];
@@ -223,7 +223,7 @@ class RequestColumns {
   #value = 0;
   #ttl = 0;
   #version = 0;
-  #name = 0;
+  #identifier = 0;
   #list = 0;
 
   constructor(reader: FrameReader, counts: Counts) {
@@ -232,7 +232,7 @@ class RequestColumns {
     this.#values = readByteArrays(reader, counts.puts);
     this.#ttls = readIntegers(reader, counts.ttls);
     this.#versions = readVersions(reader, counts.versions);
-    this.#names = readTexts(reader, counts.names);
+    this.#identifiers = readTexts(reader, counts.identifiers);
     this.#limits = readUints(reader, counts.lists);
     this.#members = readUints(reader, counts.lists);
     this.#ends = readTexts(reader, counts.lists);
@@ -250,15 +250,15 @@ class RequestColumns {
     if (kind === LIST) return this.#listRequest(bits, key, timeoutMs);
     const level = levelOf(bits);
     if (kind === GET) return this.#getRequest(bits, key, timeoutMs);
-    const name = (bits & NAMED) === 0 ? null : this.#names[this.#name++]!;
+    const idempotencyKey = (bits & IDEMPOTENCY_KEY) === 0 ? null : this.#identifiers[this.#identifier++]!;
     const above = (bits & AFTER) === 0 ? undefined : this.#seenBallots[this.#seenBallot++]!;
     const operation = this.#operation(kind, bits);
-    const request = { kind: 'mutate', key, level, operation, name, above, timeoutMs } as const;
+    const request = { kind: 'mutate', key, level, operation, idempotencyKey, above, timeoutMs } as const;
     return (bits & FIRST_READS) === 0 ? request : { ...request, hasFirstReads: true as const };
   }
 
   reservation(bits: number): Reservation {
-    const client = this.#names[this.#name++]!;
+    const client = this.#identifiers[this.#identifier++]!;
     if (client.length > CLIENT_ID_LENGTH_MAX) throw new CodecError("the reservation's client ID is too long");
     if ((bits & RESERVATION_BITS) === OBSERVE) return { client, action: 'observe' };
     return { client, action: (bits & ACQUIRE) === 0 ? 'release' : 'acquire' };

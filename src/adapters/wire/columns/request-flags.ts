@@ -16,7 +16,7 @@ export const SCAN = 1 << 5;
 export const EXPECT_ABSENT = 1 << 8;
 export const EXPECT_VERSION = 1 << 9;
 export const EXPIRES = 1 << 10;
-export const NAMED = 1 << 11;
+export const IDEMPOTENCY_KEY = 1 << 11;
 export const REVERSE = 1 << 12;
 export const KNOWN = 1 << 13;
 /**
@@ -36,7 +36,7 @@ export const NO_WAIT = 1 << 17;
 /** Flag of a TRANSACTIONAL request: the caller has made the first reads of its checks. */
 export const FIRST_READS = 1 << 4;
 export const KNOWN_BITS = (1 << 18) - 1;
-/** Flags: the request has a reservation. Its client ID is in the column of names, after any idempotency key. */
+/** Flags: the request has a reservation. Its client ID is in the column of identifiers, after any idempotency key. */
 export const ACQUIRE = 1 << 20;
 export const RELEASE = 1 << 21;
 export const OBSERVE = ACQUIRE | RELEASE;
@@ -53,7 +53,7 @@ export interface Counts {
   increments: number;
   ttls: number;
   versions: number;
-  names: number;
+  identifiers: number;
   lists: number;
   seenBallots: number;
 }
@@ -66,7 +66,7 @@ export function countFields(bits: readonly number[]): Counts {
     increments: 0,
     ttls: 0,
     versions: 0,
-    names: 0,
+    identifiers: 0,
     lists: 0,
     seenBallots: 0,
   };
@@ -74,7 +74,7 @@ export function countFields(bits: readonly number[]): Counts {
     const kind = word & KIND_BITS;
     if ((word & ~(usedBits(word) | RETRY)) !== 0)
       throw new CodecError(`the request's flag bits 0x${word.toString(16)} contradict each other`);
-    if ((word & RESERVATION_BITS) !== 0) counts.names += 1;
+    if ((word & RESERVATION_BITS) !== 0) counts.identifiers += 1;
     if (kind === LIST) counts.lists += 1;
     if ((word & KNOWN) !== 0) counts.versions += 1;
     if ((word & AFTER) !== 0) counts.seenBallots += 1;
@@ -90,14 +90,15 @@ function countMutation(word: number, counts: Counts): void {
   else if ((word & KIND_BITS) === PUT) counts.puts += 1;
   if ((word & EXPIRES) !== 0) counts.ttls += 1;
   if ((word & EXPECT_VERSION) !== 0) counts.versions += 1;
-  if ((word & NAMED) !== 0) counts.names += 1;
+  if ((word & IDEMPOTENCY_KEY) !== 0) counts.identifiers += 1;
   if ((word & EXPECT_ABSENT) !== 0 && (word & EXPECT_VERSION) !== 0)
     throw new CodecError('a write cannot have both an ifAbsent and an ifVersion condition');
 }
 
 function usedBits(word: number): number {
   const level = 3 << LEVEL_SHIFT;
-  const mutation = KIND_BITS | level | (3 << FORM_SHIFT) | EXPECT_ABSENT | EXPECT_VERSION | NAMED | AFTER | RELEASE;
+  const mutation =
+    KIND_BITS | level | (3 << FORM_SHIFT) | EXPECT_ABSENT | EXPECT_VERSION | IDEMPOTENCY_KEY | AFTER | RELEASE;
   switch (word & KIND_BITS) {
     case GET:
       if ((word & VALIDATION) !== 0) return KIND_BITS | level | KNOWN | VALIDATION | NO_WAIT;

@@ -10,10 +10,10 @@ import type { MutateRequest } from '../../../../src/core/requests/request.js';
 import { formatVersion } from '../../../../src/core/register/version.js';
 
 /** A node whose policy defaults to last-writer-wins writes. */
-const LATENCY: Minter = {
+const LWW: Minter = {
   chooseSlot: () => 0,
   mint: () => ({ time: 1_700_000_000_000_000, node: 'n1', incarnation: '00000000000000aa', sub: 0 }),
-  formOf: () => 'latency',
+  formOf: () => 'lww',
 };
 const VERSION = { time: 1_700_000_000_000_000, incarnation: '00000000000000bb', sub: 1, index: 2 };
 const PUT: UnaryPut = {
@@ -29,24 +29,24 @@ const PUT: UnaryPut = {
 };
 
 test("an unconditional put uses the write mode of the cluster's consistency policy", (t) => {
-  t.like(putRequest(PUT, LATENCY), { level: null, name: null, operation: { form: 'latency' } });
+  t.like(putRequest(PUT, LWW), { level: null, idempotencyKey: null, operation: { form: 'lww' } });
 });
 
 test('a write with a condition or idempotency key uses consensus at QUORUM under every policy', (t) => {
   for (const fields of [{ ifAbsent: true }, { ifVersion: formatVersion(VERSION) }, { operationName: 'order-1' }]) {
-    t.like(putRequest({ ...PUT, ...fields }, LATENCY), { level: 'QUORUM', operation: { form: 'consensus' } });
-    t.like(deleteRequest({ ...PUT, ...fields }, LATENCY), { level: 'QUORUM', operation: { form: 'consensus' } });
-    t.like(putRequest({ ...PUT, ...fields, level: 'ALL' }, LATENCY), { level: 'ALL' });
-    t.throws(() => putRequest({ ...PUT, ...fields, level: 'ONE' }, LATENCY), { name: 'CodecError' });
+    t.like(putRequest({ ...PUT, ...fields }, LWW), { level: 'QUORUM', operation: { form: 'consensus' } });
+    t.like(deleteRequest({ ...PUT, ...fields }, LWW), { level: 'QUORUM', operation: { form: 'consensus' } });
+    t.like(putRequest({ ...PUT, ...fields, level: 'ALL' }, LWW), { level: 'ALL' });
+    t.throws(() => putRequest({ ...PUT, ...fields, level: 'ONE' }, LWW), { name: 'CodecError' });
   }
 });
 
 test('the condition, idempotency key and TTL are copied to the request', (t) => {
   const message = { ...PUT, ifVersion: formatVersion(VERSION), operationName: 'order-1', ttlMs: 30_000 };
-  const { name, operation } = putRequest(message, LATENCY) as MutateRequest;
-  t.is(name, 'order-1');
+  const { idempotencyKey, operation } = putRequest(message, LWW) as MutateRequest;
+  t.is(idempotencyKey, 'order-1');
   t.like(operation.mutation, { expect: VERSION, ttlMs: 30_000 });
-  t.throws(() => putRequest({ ...message, ifVersion: 'v1' }, LATENCY), { name: 'CodecError' });
+  t.throws(() => putRequest({ ...message, ifVersion: 'v1' }, LWW), { name: 'CodecError' });
 });
 
 test('`after` narrows the range of a list request in both directions', (t) => {

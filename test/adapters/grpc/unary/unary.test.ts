@@ -85,7 +85,7 @@ test('a client generated from reflection can put, get, list and delete', async (
   await withWire(async ({ kv: fake }, kv) => {
     const put = await replyTo(kv, 'Put', { key: 'größe', value: Buffer.from('10'), encoding: 'MSGPACK', level: 'ALL' });
     t.is(put['existed'], false);
-    t.like(fake.asked[0], { kind: 'mutate', key: 'größe', level: 'ALL', name: null, timeoutMs: 5_000 });
+    t.like(fake.asked[0], { kind: 'mutate', key: 'größe', level: 'ALL', idempotencyKey: null, timeoutMs: 5_000 });
     const got = await replyTo(kv, 'Get', { key: 'größe', timeoutMs: 70 });
     t.like(got, { found: true, encoding: 'MSGPACK', value: Buffer.from('10') });
     t.like(got['receipt'], {
@@ -130,7 +130,7 @@ test('an operation without an id gets one, and a retry that sends it is the same
     const [one, two] = fake.asked;
     if (one?.kind !== 'mutate' || two?.kind !== 'mutate') return t.fail();
     t.deepEqual(two.operation, one.operation);
-    t.is(one.operation.form, 'latency');
+    t.is(one.operation.form, 'lww');
     const other = await replyTo(kv, 'Put', message);
     t.not(other['operationId'], first['operationId']);
   });
@@ -145,9 +145,9 @@ test('Resolve finds a write by ID or idempotency key, and returns UNKNOWN as a n
     const [sent, looked] = fake.asked;
     if (sent?.kind !== 'mutate' || looked?.kind !== 'mutate') return t.fail();
     t.deepEqual(looked.operation.id, sent.operation.id);
-    t.like(looked, { level: 'QUORUM', name: null, operation: { form: 'consensus', mutation: LOOK_UP } });
+    t.like(looked, { level: 'QUORUM', idempotencyKey: null, operation: { form: 'consensus', mutation: LOOK_UP } });
     await replyTo(kv, 'Resolve', { key: 'k', operationName: 'order 7' });
-    t.like(fake.asked[2], { name: 'order 7' });
+    t.like(fake.asked[2], { idempotencyKey: 'order 7' });
     const receipt = RECEIPT;
     const failed = (code: 'CONDITION_FAILED' | 'TOO_OLD' | 'UNAVAILABLE', acks: number): Reply => ({
       kind: 'error',
@@ -161,7 +161,7 @@ test('Resolve finds a write by ID or idempotency key, and returns UNKNOWN as a n
       return (await replyTo(kv, 'Resolve', { key: 'k', operationId: id }))['outcome'];
     };
     const consensus = formatOperationId({ ...sent.operation, form: 'consensus' });
-    const latency = formatOperationId({ ...sent.operation, form: 'latency' });
+    const latency = formatOperationId({ ...sent.operation, form: 'lww' });
     t.is(await outcome(failed('CONDITION_FAILED', 2), consensus), 'NOT_APPLIED');
     t.is(await outcome(failed('CONDITION_FAILED', 2), latency), 'UNKNOWN');
     t.like(fake.asked.at(-1), { level: 'ALL' });
@@ -185,8 +185,11 @@ test('conditions, TTLs and idempotency keys reach the node', async (t) => {
     const version = { time: 99, incarnation: '0123456789abcdef', sub: 1, index: 2 };
     await replyTo(kv, 'Put', { key: 'k', ifAbsent: true, ttlMs: 5_000_000_000, operationName: 'order 7' });
     await replyTo(kv, 'Delete', { key: 'k', ifVersion: formatVersion(version) });
-    t.like(fake.asked[0], { name: 'order 7', operation: { mutation: { expect: 'absent', ttlMs: 5_000_000_000 } } });
-    t.like(fake.asked[1], { name: null, operation: { mutation: { kind: 'delete', expect: version } } });
+    t.like(fake.asked[0], {
+      idempotencyKey: 'order 7',
+      operation: { mutation: { expect: 'absent', ttlMs: 5_000_000_000 } },
+    });
+    t.like(fake.asked[1], { idempotencyKey: null, operation: { mutation: { kind: 'delete', expect: version } } });
   });
 });
 
