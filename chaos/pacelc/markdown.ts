@@ -46,21 +46,22 @@ function markdownOf(matrix: Matrix, command: string): string {
   the more reads are stale.
 - **Choose EL for keys that are only overwritten.** Concurrent writes then need no consensus, and the last writer wins.
 - **Choose PA only if a lost write costs less than a refused one.** In a partition, both sides answer, read stale values
-  and can lose writes. That includes the majority, whose receipts [can still say \`linearizable\`](policies.md#what-linearizable-covers).
+  and can lose writes. That includes the majority, whose receipts [can still say \`linearizable\`](../policies.md#what-linearizable-covers).
 - **Use ALL only if every replica must have the write.** Under PC, it is no fresher than QUORUM, and fails as soon as one
   replica is unreachable.
 
 ## Method
 
 Nodes and clients share one machine, so compare rows with each other rather than with other hardware.
-Twelve callers (four per node) send 50 % reads and 50 % writes to twelve keys, with almost no pause between calls.
+After a 20 s warm-up, twelve callers (four per node) send 50 % reads and 50 % writes to twelve keys. Each pauses for
+100 ms on average between calls, so that the processors are not saturated.
 Partition rows include the first second, before the nodes detect the failure. Under PC, the minority answers at ONE
 only during that time.
 
 - **network**: the partition separates n1 (minority) from n2 and n3 (majority). Each side's clients have their own row.
 - **answered**: the percentage of calls that succeeded. Rejected calls and unknown outcomes count as unanswered.
 - **stale reads**: reads that missed a newer write, acknowledged on either side before the read began.
-  **warned** is the share of them whose receipts had [\`mayDiverge\`](policies.md#the-maydiverge-warning).
+  **warned** is the share of them whose receipts had [\`mayDiverge\`](../policies.md#the-maydiverge-warning).
 - **stalest**: the longest time from such an acknowledgement to the start of the stale read.
 - **lost after heal**: keys whose last acknowledged write on this side was gone once the replicas had converged.
   **listed** counts those recorded in the conflict ledger. Of overlapping writes, the last is the one that the side held
@@ -82,7 +83,7 @@ ${tableOf(matrix)}
 ## Comparison with Cassandra
 
 \`npm run pacelc -- --engine cassandra\` measures both stores under PC/EC and PA/EL.
-The stores run the same workload, one at a time, after a 20 s warm-up. Each Cassandra 5 node has a 512 MB heap and syncs
+The stores run the same workload, one at a time. Each Cassandra 5 node has a 512 MB heap and syncs
 writes before acknowledging them. Under PC/EC, Cassandra uses Paxos for writes at QUORUM and ALL and for reads at QUORUM.
 
 - Cassandra has no conflict ledger, so its lost writes are never **listed**.

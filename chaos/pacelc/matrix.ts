@@ -36,8 +36,8 @@ export interface Matrix {
   readonly cells: readonly Cell[];
 }
 
-/** Warm-up time per cluster. A comparison of stores uses the longer one, which the JVM needs. */
-const WARM_UP_SECONDS = { alone: 4, compared: 20 };
+/** Warm-up time per cluster. Without it, the first measurements include JIT compilation. */
+const WARM_UP_SECONDS = 20;
 
 export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
   const { engines, policies, seconds, toxiproxy } = options;
@@ -52,8 +52,7 @@ export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
     proxies = cluster.toxiproxy.kind;
     try {
       const clients = await pinnedClients(cluster);
-      const warmUpSeconds = engines.length > 1 ? WARM_UP_SECONDS.compared : WARM_UP_SECONDS.alone;
-      await warmUp({ clients, seconds: warmUpSeconds, seed: options.seed });
+      await warmUp({ clients, seconds: WARM_UP_SECONDS, seed: options.seed });
       for (const [index, phase] of phases.entries()) {
         options.onPhase?.(phase, results.length, total, undefined);
         // Every store gets the same seed, and therefore the same workload.

@@ -42,7 +42,8 @@ export interface PhaseResult {
 const KEYS = 12;
 /** Concurrent callers per node. */
 const CALLERS = 4;
-const PAUSE_MS = 0.5;
+/** Leaves the processors partly idle. Otherwise latency measures the wait for them, which a partition shortens. */
+const PAUSE_MS = 100;
 const CALL_TIMEOUT_MS = 2_000;
 const CONVERGENCE_TIMEOUT_MS = 60_000;
 const SIDE_CONVERGENCE_TIMEOUT_MS = 1_000;
@@ -58,6 +59,7 @@ export async function runPhase(phase: Phase, options: PhaseOptions): Promise<Pha
     workloads: Array.from({ length: CALLERS }, (_, at) => halfAndHalf(phase.level, keys, String(at), CALL_TIMEOUT_MS)),
     seed,
     pauseMs: PAUSE_MS,
+    failurePauseMs: PAUSE_MS,
     into: history,
   });
   await sleep(seconds * 1_000);
@@ -83,7 +85,7 @@ export async function runPhase(phase: Phase, options: PhaseOptions): Promise<Pha
 export async function warmUp({ clients, seconds, seed }: Omit<PhaseOptions, 'cluster' | 'burst'>): Promise<void> {
   const keys = keysOf('warm-up', KEYS);
   const workloads = LEVELS.map((level) => halfAndHalf(level, keys, level, CALL_TIMEOUT_MS));
-  const callers = new Callers({ clients, workloads, seed, pauseMs: PAUSE_MS, into: [] });
+  const callers = new Callers({ clients, workloads, seed, pauseMs: 0, into: [] });
   await sleep(seconds * 1_000);
   await callers.stop();
 }

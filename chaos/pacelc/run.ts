@@ -14,13 +14,15 @@ import { measureMatrix, type Matrix } from './matrix.js';
 import { matrixPage } from './page.js';
 import { HEAD, machineText, policyText, rowOf, summaryOf } from './tables.js';
 
+const DOCS_FOLDER = join('docs', 'experiments');
+
 const HELP = `Measures latency, availability, staleness and lost updates for every policy and consistency level: on a healthy
 network, with 20 ms between nodes, and on both sides of a partition. Checks the guarantee in every receipt.
 
   npm run pacelc -- [--seconds 8] [--seed 7] [--burst 14000] [--policy PC/EC]... [--engine cassandra]
                     [--out fulcrum-chaos/pacelc] [--docs] [--json]
 
-  --seconds   duration of each of the 36 measurements (default: 8, about nine minutes in total)
+  --seconds   duration of each of the 36 measurements (default: 8, about ten minutes in total)
   --seed      random seed of the workload (default: 7)
   --burst     extra, untimed operations to check in each linearizable measurement (default: 14000)
   --policy    measure only this policy; repeatable
@@ -79,12 +81,12 @@ async function write(matrix: Matrix): Promise<void> {
   await writeFile(join(values.out, `${name}.html`), matrixPage(matrix, command));
   await writeFile(join(values.out, `${name}.md`), withMatrix('', matrix, command).trimStart());
   const json = `${JSON.stringify(matrix, rounded, 1)}\n`;
-  for (const folder of [values.out, ...(values.docs ? ['docs'] : [])]) {
+  for (const folder of [values.out, ...(values.docs ? [DOCS_FOLDER] : [])]) {
     await writeFile(join(folder, `${name}.json`), json);
     if (engine === undefined) await writeFile(join(folder, `${name}.svg`), chartOf(matrix.cells));
   }
   if (!values.docs) return;
-  const page = join('docs', 'pacelc.md');
+  const page = join(DOCS_FOLDER, 'pacelc.md');
   await writeFile(page, withMatrix(await readFile(page, 'utf8'), matrix, command));
 }
 

@@ -14,6 +14,8 @@ interface CallersOptions {
   readonly seed: number;
   /** Mean pause between calls, in milliseconds. */
   readonly pauseMs: number;
+  /** Pause after a failed call, in milliseconds. */
+  readonly failurePauseMs?: number;
   readonly into: HistoryEvent[];
 }
 
@@ -22,9 +24,11 @@ const PAUSE_AFTER_FAILURE_MS = 25;
 
 export class Callers {
   readonly #running: Promise<void>[] = [];
+  readonly #failurePauseMs: number;
   #stopping = false;
 
-  constructor({ clients, workloads, seed, pauseMs, into }: CallersOptions) {
+  constructor({ clients, workloads, seed, pauseMs, failurePauseMs = PAUSE_AFTER_FAILURE_MS, into }: CallersOptions) {
+    this.#failurePauseMs = failurePauseMs;
     let number = 0;
     for (const [name, client] of clients) {
       for (const workload of workloads) {
@@ -52,7 +56,7 @@ export class Callers {
         await sleep(2 * pauseMs * caller.random.unit());
       } catch {
         // The failure is already recorded in the history.
-        await sleep(PAUSE_AFTER_FAILURE_MS);
+        await sleep(this.#failurePauseMs);
       }
     }
   }
