@@ -4,10 +4,10 @@ import { NODES_MAX } from '../src/core/defaults.js';
 import { VALUE_BYTES_MAX } from '../src/core/defaults.js';
 import { isPolicy, POLICIES, type Policy } from '../src/core/policy.js';
 import {
-  COMPARED_NAMES,
-  isComparedName,
+  PEER_WORKLOADS,
+  isPeerWorkload,
   STORE_NAMES,
-  type ComparedName,
+  type PeerWorkload,
   type PeerSelection,
 } from './load/compared-workloads.js';
 import { isStepName, STEP_NAMES, type StepName } from './load/capacity-step.js';
@@ -63,7 +63,7 @@ export interface BenchOptions {
   readonly steps?: readonly StepName[] | undefined;
   /** The folder in which `capacity` keeps its filled clusters for later runs. */
   readonly data?: string;
-  /** The calls per second under which `capacity` times an operation. */
+  /** The calls per second under which `capacity` times an operation, or of the open loop of `peers`. */
   readonly rate?: number;
   /** The time limit of each step of `capacity`, in seconds. */
   readonly timeout?: number;
@@ -78,7 +78,7 @@ export interface BenchOptions {
 
 interface Parsed extends Omit<BenchOptions, 'selection'> {
   readonly full: boolean;
-  readonly only?: readonly (WorkloadName | ComparedName | StepName)[];
+  readonly only?: readonly (WorkloadName | PeerWorkload | StepName)[];
   readonly stores?: readonly string[];
   readonly distribution?: Distribution;
   readonly valueBytes?: readonly number[];
@@ -92,7 +92,7 @@ const ROUNDS_MAX = 100;
 
 const EXAMPLES = `
 Workloads: ${WORKLOAD_NAMES.join(', ')}.
-Workloads of --peers: ${COMPARED_NAMES.join(', ')}.
+Workloads of --peers: ${PEER_WORKLOADS.join(', ')}.
 Steps of --capacity: ${STEP_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
 Each flag from --paging to --baseline (except --chart, --deleted, --puts and --stores) selects a benchmark mode, as does --profile.
@@ -120,6 +120,7 @@ Examples:
   npm run bench -- --hot-key --puts 100000
   npm run bench -- --peers --check-marks --markdown peers.md
   npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
+  npm run bench -- --peers --only open-loop --rate 1000 --seconds 10
   npm run bench -- --capacity --sizes 200000 --only gets,restart --data filled --baseline ../before
   npm run bench -- --capacity --sizes 320000 --value-bytes 32768 --only copy,count,lost-disk
   npm run bench -- --scans --keys 100000 --deleted 5000
@@ -147,7 +148,7 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   }
   return {
     ...rest,
-    ...(rest.peers === true ? { compared: { stores, workloads: named?.filter(isComparedName), concurrency } } : {}),
+    ...(rest.peers === true ? { compared: { stores, workloads: named?.filter(isPeerWorkload), concurrency } } : {}),
     ...(rest.capacity === true ? { steps: named?.filter(isStepName) } : {}),
     selection: { full, workloads: only, distribution, valueBytes, concurrency },
   };
@@ -166,7 +167,7 @@ function stepError(names: readonly string[] | undefined): string | undefined {
 }
 
 function workloadError(names: readonly string[] | undefined, isPeers: boolean): string | undefined {
-  const known: readonly string[] = isPeers ? COMPARED_NAMES : WORKLOAD_NAMES;
+  const known: readonly string[] = isPeers ? PEER_WORKLOADS : WORKLOAD_NAMES;
   const other = names?.find((name) => !known.includes(name));
   if (other === undefined) return undefined;
   if (isStepName(other)) return `The step ${other} needs --capacity.`;
@@ -254,7 +255,7 @@ function withModes(command: Command): Command {
     .option('--sizes <numbers>', 'with --capacity: key counts (default: 200000,2000000)', listOf(integer(1, KEYS_MAX)))
     .option(
       '--rate <number>',
-      'with --capacity: calls per second during an operation (default: 1000)',
+      'calls per second of the open loop, with --capacity (default: 1000) or --peers (default: 2000)',
       integer(1, 100_000),
     )
     .option('--data <folder>', 'with --capacity: keep the filled clusters here, and reuse them')
@@ -284,9 +285,9 @@ function listOf<T>(parse: (text: string) => T): (text: string) => readonly T[] {
   return (text) => [...new Set(text.split(',').map((part) => parse(part.trim())))];
 }
 
-function workloadName(text: string): WorkloadName | ComparedName | StepName {
-  if (isWorkloadName(text) || isComparedName(text) || isStepName(text)) return text;
-  const names = new Set([...WORKLOAD_NAMES, ...COMPARED_NAMES, ...STEP_NAMES]);
+function workloadName(text: string): WorkloadName | PeerWorkload | StepName {
+  if (isWorkloadName(text) || isPeerWorkload(text) || isStepName(text)) return text;
+  const names = new Set([...WORKLOAD_NAMES, ...PEER_WORKLOADS, ...STEP_NAMES]);
   throw new InvalidArgumentError(`${JSON.stringify(text)} is not one of ${[...names].join(', ')}.`);
 }
 

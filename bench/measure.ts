@@ -1,6 +1,7 @@
-/** Runs one closed-loop measurement after a warm-up, and reports throughput, latency and CPU time. */
+/** Runs one measurement, and reports throughput, latency and CPU time. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClosedLoop, type Operations, type Tally } from './load/closed-loop.js';
+import { runOpenLoop, type OpenLoopPlan } from './load/open-loop.js';
 import { cpuMicrosOf } from './process-cpu.js';
 
 /** A process whose CPU time is measured. */
@@ -42,6 +43,7 @@ export function totalCpuMicros(costs: readonly ProcessCost[]): number | null {
   return known.includes(null) ? null : (known as number[]).reduce((sum, cost) => sum + cost, 0);
 }
 
+/** Measures a closed loop after a warm-up. */
 export async function measure(operations: Operations, plan: MeasurePlan): Promise<Measurement> {
   const loop = new ClosedLoop(operations, plan.concurrency);
   await sleep(plan.warmupMs);
@@ -55,7 +57,17 @@ export async function measure(operations: Operations, plan: MeasurePlan): Promis
   const tally = loop.takeTally();
   await plan.window?.end();
   await loop.stop();
-  return summary([warmup, tally, loop.takeTally()], before, after, plan.processes);
+  return summary([tally, warmup, loop.takeTally()], before, after, plan.processes);
+}
+
+export async function measureOpenLoop(
+  operations: Operations,
+  plan: OpenLoopPlan,
+  processes: readonly MeasuredProcess[],
+): Promise<Measurement> {
+  const before = reading(processes);
+  const tally = await runOpenLoop(operations, plan);
+  return summary([tally], before, reading(processes), processes);
 }
 
 interface Reading {
@@ -80,13 +92,14 @@ export function cpuCosts(
   });
 }
 
+/** Takes the latencies from the first tally, and the errors from all. */
 function summary(
-  [warmup, counted, rest]: [Tally, Tally, Tally],
+  tallies: [Tally, ...Tally[]],
   before: Reading,
   after: Reading,
   processes: readonly MeasuredProcess[],
 ): Measurement {
-  const { latency } = counted;
+  const [{ latency }] = tallies;
   const seconds = (after.atMs - before.atMs) / 1_000;
   return {
     operations: latency.count,
@@ -99,7 +112,7 @@ function summary(
       max: latency.maxMs,
     },
     cpu: cpuCosts(processes, before, after, latency.count),
-    errors: summed([warmup, counted, rest]),
+    errors: summed(tallies),
   };
 }
 

@@ -39,7 +39,7 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--large-values': { flags: ['--seconds', '--seed', ...CLUSTER] },
   '--hot-key': { flags: ['--seconds', '--puts', '--policy'] },
   '--scans': { flags: [...LOAD, '--deleted', '--warmup', '--markdown'] },
-  '--peers': { flags: [...COMPARISON, '--stores', '--only', '--concurrency'] },
+  '--peers': { flags: [...COMPARISON, '--stores', '--only', '--concurrency', '--rate'] },
   // --capacity accepts --baseline as an option, so its entry must come first.
   '--capacity': {
     flags: [

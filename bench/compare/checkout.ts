@@ -36,7 +36,12 @@ export async function openCheckout(folder: string, nodes = 3, zones?: readonly s
     valueOf: (result) => (result as { value?: Uint8Array }).value,
   });
   return {
-    servers: cluster.nodes.map(({ id, pid }) => ({ name: id, pid })),
+    get servers(): Store['servers'] {
+      return cluster.nodes.map(({ id, pid }) => ({ name: id, pid }));
+    },
+    restart: async () => {
+      for (const { id } of cluster.nodes) await cluster.restart(id);
+    },
     put: (key, value) => client.put(key, value, { level: 'QUORUM' }),
     putOnce: (key, value, opId) => client.put(key, value, { level: 'QUORUM', opId }),
     putBoth: (first, second, value) => client.atomic().put(first, value).put(second, value).commit(),

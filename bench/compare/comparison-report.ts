@@ -17,14 +17,18 @@ export function comparisonLines(comparison: Comparison, { about }: { readonly ab
 
 /** Lists the machine, the method, and any warnings and failures. */
 export function conditionLines(
-  { machine, options, failures, warnings }: Comparison,
+  { machine, options, rows, failures, warnings }: Comparison,
   about: readonly string[],
 ): string[] {
   const { seconds, rounds, warmup, keys } = options;
   return bullets([
     machineLine(machine),
     ...about,
-    `Results are medians of ${rounds} interleaved rounds of ${seconds} s, after a ${warmup} s warm-up per store; ${thousands(keys)} keys, values of 100 bytes.`,
+    ...(rows.length === 0
+      ? []
+      : [
+          `Results are medians of ${rounds} interleaved rounds of ${seconds} s, after a ${warmup} s warm-up per store; ${thousands(keys)} keys, values of 100 bytes.`,
+        ]),
     ...warnings,
     ...failures.map(({ side, reason }) => `FAILED: ${side}: ${reason}`),
   ]);

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
-import { LARGE_VALUE_BYTES, type ComparedName } from '../load/compared-workloads.js';
+import { LARGE_VALUE_BYTES, OPEN_LOOP, type PeerWorkload } from '../load/compared-workloads.js';
 import { ScrambledZipfian } from '../load/zipfian.js';
 import { cpuCosts, reading, type MeasuredProcess, type Measurement } from '../measure.js';
 import { DEFAULT_CONCURRENCY, DEFAULT_VALUE_BYTES } from '../plan.js';
 import { errorCounts } from '../text/number-format.js';
 import { THIS_CHECKOUT } from './checkout.js';
-import { etcdArguments, urlOf } from './etcd.js';
+import { checkEtcdHealth, etcdArguments, urlOf } from './etcd.js';
 import { PeerServers } from './peer-servers.js';
 import { versionOf } from './peer.js';
 import type { LoadDriver, MeasureRequest } from './side.js';
@@ -22,8 +22,9 @@ const ZIPFIAN_SAMPLES = 2 ** 17;
 
 /** The `request` of bench/etcd-go/main.go. */
 interface Request {
-  readonly call: ComparedName | 'append' | 'put-batch' | 'create-checked';
-  readonly concurrency: number;
+  readonly call: PeerWorkload | 'append' | 'put-batch' | 'create-checked';
+  readonly concurrency?: number;
+  readonly rate?: number;
   readonly valueBytes: number;
   readonly count?: number;
   readonly measureMs?: number;
@@ -42,7 +43,7 @@ export function buildEtcdGo(): { readonly version: string } | { readonly reason:
 }
 
 export class EtcdGo implements LoadDriver {
-  readonly processes: readonly MeasuredProcess[];
+  readonly #clientPid: number;
   readonly #requests: Writable;
   readonly #replies: AsyncIterator<string>;
 
@@ -50,7 +51,7 @@ export class EtcdGo implements LoadDriver {
     const endpoints = servers.configs.map(({ port }) => urlOf(port));
     const child = spawn(PROGRAM, ['load', ...endpoints], { stdio: ['pipe', 'pipe', 'inherit'] });
     servers.cleanup.watch({ pid: child.pid!, onExit: (run) => child.once('exit', run) });
-    this.processes = [{ name: 'client', pid: child.pid! }, ...servers.processes];
+    this.#clientPid = child.pid!;
     // The end of the replies already reports that the process has exited.
     this.#requests = child.stdin.on('error', () => undefined);
     this.#replies = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
@@ -59,13 +60,16 @@ export class EtcdGo implements LoadDriver {
   /** Starts three empty servers. Call {@link buildEtcdGo} first. */
   static async start(): Promise<EtcdGo> {
     const servers = await PeerServers.start(PROGRAM, (config, all) => ['server', ...etcdArguments(config, all)]);
-    for (const { port } of servers.configs) {
-      await servers.untilReady(async () => {
-        const response = await fetch(`${urlOf(port)}/health`, { signal: AbortSignal.timeout(5_000) });
-        if (!response.ok) throw new Error(await response.text());
-      });
-    }
+    for (const config of servers.configs) await servers.untilReady(() => checkEtcdHealth(config));
     return new EtcdGo(servers);
+  }
+
+  get processes(): MeasuredProcess[] {
+    return [{ name: 'client', pid: this.#clientPid }, ...this.servers.processes];
+  }
+
+  restart(): Promise<void> {
+    return this.servers.restart(checkEtcdHealth);
   }
 
   async preload(keys: number, seed: number): Promise<void> {
@@ -79,7 +83,9 @@ export class EtcdGo implements LoadDriver {
       throw new Error(`etcd did not store the checked key: ${errorCounts(checked.errors).join(', ')}`);
   }
 
-  async measure({ call, concurrency, warmupMs, measureMs }: MeasureRequest): Promise<Measurement> {
+  async measure(request: MeasureRequest): Promise<Measurement> {
+    if ('rate' in request) return this.run({ ...request, call: OPEN_LOOP, valueBytes: DEFAULT_VALUE_BYTES });
+    const { call, concurrency, warmupMs, measureMs } = request;
     const load = { call, concurrency, valueBytes: call === 'put-16k' ? LARGE_VALUE_BYTES : DEFAULT_VALUE_BYTES };
     const errors = { ...(await this.run({ ...load, measureMs: warmupMs })).errors };
     const measured = await this.run({ ...load, measureMs });

@@ -60,13 +60,21 @@ export function etcdArguments({ name, folder, port, peerPort }: ServerConfig, al
   ];
 }
 
+export async function checkEtcdHealth({ port }: ServerConfig): Promise<void> {
+  const response = await fetch(`${urlOf(port)}/health`, { signal: AbortSignal.timeout(5_000) });
+  if (!response.ok) throw new Error(await response.text());
+}
+
 async function open(load: LoadPackage): Promise<Store> {
   const servers = await PeerServers.start(etcd.program, etcdArguments);
   const { Etcd3 } = load('etcd3') as { Etcd3: new (options: { hosts: string[] }) => Client };
   const client = new Etcd3({ hosts: servers.configs.map(({ port }) => urlOf(port)) });
   await servers.untilReady(() => client.put('ready').value(new Uint8Array(1)).exec());
   return {
-    servers: servers.processes,
+    get servers(): Store['servers'] {
+      return servers.processes;
+    },
+    restart: () => servers.restart(checkEtcdHealth),
     put: (key, value) => client.put(key).value(value).exec(),
     putOnce: (key, value, id) =>
       client.if(id, 'Create', '==', 0).then(client.put(id).value('1'), client.put(key).value(value)).commit(),

@@ -1,5 +1,6 @@
 /** Runs three servers of a third-party store on loopback, with their data in a temporary folder. */
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, openSync, closeSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -22,11 +23,15 @@ export interface ServerConfig {
 }
 
 export class PeerServers implements AsyncDisposable {
+  readonly #children: ChildProcess[];
+
   private constructor(
     readonly configs: readonly ServerConfig[],
-    readonly processes: readonly MeasuredProcess[],
+    private readonly startOne: (config: ServerConfig) => ChildProcess,
     readonly cleanup: OrphanCleanup,
-  ) {}
+  ) {
+    this.#children = configs.map(startOne);
+  }
 
   static async start(
     program: string,
@@ -39,11 +44,24 @@ export class PeerServers implements AsyncDisposable {
       return { name, folder: join(folder, name), port: ports[index]!, peerPort: ports[SERVERS + index]! };
     });
     const cleanup = new OrphanCleanup(folder);
-    const processes = configs.map((config) => {
-      mkdirSync(config.folder, { mode: 0o700 });
-      return { name: config.name, pid: startServer(program, argumentsOf(config, configs), config.folder, cleanup) };
-    });
-    return new PeerServers(configs, processes, cleanup);
+    for (const config of configs) mkdirSync(config.folder, { mode: 0o700 });
+    const startOne = (config: ServerConfig): ChildProcess =>
+      startServer(program, argumentsOf(config, configs), config.folder, cleanup);
+    return new PeerServers(configs, startOne, cleanup);
+  }
+
+  get processes(): MeasuredProcess[] {
+    return this.configs.map(({ name }, index) => ({ name, pid: this.#children[index]!.pid! }));
+  }
+
+  /** Restarts the servers one at a time. `checkHealth` rejects until a server is ready. */
+  async restart(checkHealth: (config: ServerConfig) => Promise<void>): Promise<void> {
+    for (const [index, config] of this.configs.entries()) {
+      const child = this.#children[index]!;
+      if (child.kill()) await once(child, 'exit');
+      this.#children[index] = this.startOne(config);
+      await this.untilReady(() => checkHealth(config));
+    }
   }
 
   /** Retries `attempt` while the servers form a cluster. Throws after `READY_MS`. */
@@ -70,14 +88,14 @@ export class PeerServers implements AsyncDisposable {
   }
 }
 
-function startServer(program: string, args: readonly string[], folder: string, cleanup: OrphanCleanup): number {
+function startServer(program: string, args: readonly string[], folder: string, cleanup: OrphanCleanup): ChildProcess {
   const log = openSync(logOf(folder), 'w');
   const child = spawn(program, args, { cwd: folder, stdio: ['ignore', log, log] });
   closeSync(log);
   const { pid } = child;
   if (pid === undefined) throw new Error(`${program} could not be started`);
   cleanup.watch({ pid, onExit: (run) => child.once('exit', run) });
-  return pid;
+  return child;
 }
 
 function logOf(folder: string): string {

@@ -3,7 +3,8 @@
  * parent requests. It stops the servers and exits when the IPC channel closes.
  */
 import { once } from 'node:events';
-import { measure } from '../measure.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { measure, measureOpenLoop } from '../measure.js';
 import { openCheckout } from './checkout.js';
 import { ETCD_GO, EtcdGo } from './etcd-go.js';
 import { installClient, sideNameOf } from './peer.js';
@@ -11,6 +12,9 @@ import { PEERS } from './peers.js';
 import type { LoadDriver, WorkerMessage, MeasureRequest, SideOptions } from './side.js';
 import { StoreLoad } from './store-load.js';
 import type { Store } from './store.js';
+
+/** The time that a client gets to reconnect to the last restarted server. */
+const RECONNECT_MS = 1_000;
 
 function open({ peer, checkout, nodes, zones }: SideOptions): Promise<Store> {
   const found = PEERS.find((one) => sideNameOf(one) === peer);
@@ -26,6 +30,7 @@ async function run(options: SideOptions): Promise<void> {
   if (options.peer === ETCD_GO) {
     await using etcd = await EtcdGo.start();
     await etcd.preload(options.keys, options.seed);
+    if (options.restart === true) await etcd.restart().then(() => sleep(RECONNECT_MS));
     serve(etcd);
     await left;
     return;
@@ -33,8 +38,15 @@ async function run(options: SideOptions): Promise<void> {
   await using store = await open(options);
   const load = new StoreLoad(store, options.keys, options.seed);
   await load.preload();
+  if (options.restart === true) await store.restart!().then(() => sleep(RECONNECT_MS));
   const processes = [{ name: 'client', pid: process.pid }, ...store.servers];
-  serve({ processes, measure: ({ call, ...plan }) => measure(load.operations(call), { ...plan, processes }) });
+  serve({
+    processes,
+    measure: (request) =>
+      'rate' in request
+        ? measureOpenLoop(load.openLoopMix(), request, processes)
+        : measure(load.operations(request.call), { ...request, processes }),
+  });
   await left;
 }
 

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Measurement, MeasuredProcess, MeasurePlan } from '../measure.js';
 import type { ComparedName } from '../load/compared-workloads.js';
+import type { OpenLoopPlan } from '../load/open-loop.js';
 
 const PROGRAM = fileURLToPath(new URL('./side-program.js', import.meta.url));
 
@@ -18,9 +19,13 @@ export interface SideOptions {
   readonly zones?: readonly string[] | undefined;
   readonly keys: number;
   readonly seed: number;
+  /** Whether to restart the servers after the keys are written. */
+  readonly restart?: boolean;
 }
 
-export interface MeasureRequest extends Pick<MeasurePlan, 'concurrency' | 'warmupMs' | 'measureMs'> {
+export type MeasureRequest = ClosedLoopRequest | OpenLoopPlan;
+
+interface ClosedLoopRequest extends Pick<MeasurePlan, 'concurrency' | 'warmupMs' | 'measureMs'> {
   readonly call: ComparedName;
 }
 

@@ -72,6 +72,21 @@ export class StoreLoad {
     return workloads[name]();
   }
 
+  /** Returns a random mix of 70 % linearizable gets, 20 % overwrites and 10 % inserts. */
+  openLoopMix(): Operations {
+    const [get, overwrite, insert] = [
+      this.operations('get-quorum'),
+      this.operations('put-quorum'),
+      this.operations('put-new'),
+    ];
+    const start = async (): Promise<boolean> => {
+      const draw = this.#random.unit();
+      const chosen = draw < 0.7 ? get : draw < 0.9 ? overwrite : insert;
+      return chosen.isRight(await chosen.start());
+    };
+    return { start, isRight: isTrue };
+  }
+
   /** Takes the keys in turn, so that the transactions in flight share none. */
   #putBoth(): Promise<unknown> {
     const half = Math.floor(this.keys / 2);

@@ -3,6 +3,8 @@ import type { MeasuredProcess } from '../measure.js';
 
 export interface Store extends AsyncDisposable {
   readonly servers: readonly MeasuredProcess[];
+  /** Restarts the servers one at a time, which changes `servers`. */
+  readonly restart?: () => Promise<void>;
   readonly put: Write;
   /** Writes a new key that range reads must find. Needed only if `put` does not ensure that. */
   readonly putIndexed?: Write;

@@ -1,4 +1,4 @@
-// Command etcd-go holds an etcd server and a closed-loop load generator that uses etcd's own client.
+// Command etcd-go holds an etcd server and a load generator that uses etcd's own client.
 //
 //	etcd-go --version
 //	etcd-go server FLAGS...     runs etcd
@@ -31,6 +31,8 @@ type request struct {
 	Count       int64
 	MeasureMs   float64
 	ValueBytes  int
+	// Rate, in calls per second, selects an open loop instead of Concurrency callers.
+	Rate float64
 	// Data replaces the data set for this and all later requests.
 	Data *dataSet
 }
@@ -83,12 +85,50 @@ func serve(endpoints []string) error {
 
 func measure(load *workloads, plan request) result {
 	var (
-		callers   sync.WaitGroup
 		lock      sync.Mutex
-		started   atomic.Int64
 		latencies []float64
 	)
 	failures := map[string]int{}
+	call := func(due time.Time) {
+		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+		err := load.run(ctx, plan.Call)
+		elapsed := msSince(due)
+		cancel()
+		lock.Lock()
+		defer lock.Unlock()
+		if err == nil {
+			latencies = append(latencies, elapsed)
+		} else {
+			failures[err.Error()]++
+		}
+	}
+	began := time.Now()
+	if plan.Rate > 0 {
+		openLoop(plan, call)
+	} else {
+		closedLoop(plan, call)
+	}
+	seconds := time.Since(began).Seconds()
+	return result{len(latencies), seconds, percentiles(latencies), failures}
+}
+
+// openLoop starts each call when it is due, whether or not earlier calls have finished.
+func openLoop(plan request, call func(due time.Time)) {
+	var calls sync.WaitGroup
+	began := time.Now()
+	for index := range plan.Count {
+		due := began.Add(time.Duration(float64(index) / plan.Rate * float64(time.Second)))
+		time.Sleep(time.Until(due))
+		calls.Go(func() { call(due) })
+	}
+	calls.Wait()
+}
+
+func closedLoop(plan request, call func(due time.Time)) {
+	var (
+		callers sync.WaitGroup
+		started atomic.Int64
+	)
 	began := time.Now()
 	more := func() bool {
 		count := started.Add(1)
@@ -100,24 +140,11 @@ func measure(load *workloads, plan request) result {
 	for range plan.Concurrency {
 		callers.Go(func() {
 			for more() {
-				ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-				start := time.Now()
-				err := load.run(ctx, plan.Call)
-				elapsed := msSince(start)
-				cancel()
-				lock.Lock()
-				if err == nil {
-					latencies = append(latencies, elapsed)
-				} else {
-					failures[err.Error()]++
-				}
-				lock.Unlock()
+				call(time.Now())
 			}
 		})
 	}
 	callers.Wait()
-	seconds := time.Since(began).Seconds()
-	return result{len(latencies), seconds, percentiles(latencies), failures}
 }
 
 func percentiles(values []float64) map[string]float64 {

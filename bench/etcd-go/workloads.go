@@ -73,6 +73,14 @@ func (w *workloads) run(ctx context.Context, call string) error {
 		return w.page(ctx, rand.IntN(max(1, w.Keys-pageItems)), pageItems)
 	case "full-scan":
 		return w.scan(ctx)
+	case "open-loop":
+		switch draw := rand.Float64(); {
+		case draw < 0.7:
+			return w.run(ctx, "get-quorum")
+		case draw < 0.9:
+			return w.run(ctx, "put-quorum")
+		}
+		return w.run(ctx, "put-new")
 	case "ycsb-a":
 		return w.readOrUpdate(ctx, 0.5)
 	case "ycsb-b":

@@ -100,11 +100,11 @@ class Caller {
 }
 
 /** Returns the code of any client library's error, or its message if it has no code. */
-function codeOf(error: unknown): string {
+export function codeOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return 'code' in error && typeof error.code === 'string' ? error.code : error.message;
 }
 
-function emptyTally(): Tally {
+export function emptyTally(): Tally {
   return { latency: new Histogram(), errors: new Map() };
 }

@@ -51,14 +51,20 @@ export type ComparedName = keyof typeof WORKLOADS;
 export const COMPARED_WORKLOADS: Readonly<Record<ComparedName, ComparedWorkload>> = WORKLOADS;
 export const COMPARED_NAMES = Object.keys(WORKLOADS) as readonly ComparedName[];
 
+/** The workload that arrives at a fixed rate instead of from a fixed number of callers. */
+export const OPEN_LOOP = 'open-loop';
+
+export type PeerWorkload = ComparedName | typeof OPEN_LOOP;
+export const PEER_WORKLOADS: readonly PeerWorkload[] = [...COMPARED_NAMES, OPEN_LOOP];
+
 /** Restricts a comparison. Undefined fields select everything. */
 export interface PeerSelection {
   readonly stores?: readonly string[] | undefined;
-  readonly workloads?: readonly ComparedName[] | undefined;
-  /** Replaces the concurrencies of every workload. */
+  readonly workloads?: readonly PeerWorkload[] | undefined;
+  /** Replaces the concurrencies of every closed-loop workload. */
   readonly concurrency?: readonly number[] | undefined;
 }
 
-export function isComparedName(text: string): text is ComparedName {
-  return Object.hasOwn(WORKLOADS, text);
+export function isPeerWorkload(text: string): text is PeerWorkload {
+  return PEER_WORKLOADS.includes(text as PeerWorkload);
 }

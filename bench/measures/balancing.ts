@@ -45,6 +45,8 @@ const CALLS_EACH = 8;
 const PAUSED_FACTOR = 3;
 /** Maximum warm-up time. A warm-up is never longer than its measurement. */
 const WARMUP_MAX_MS = 2_000;
+/** Duration multiplier for the discarded first run, during which the nodes compile their code. */
+const FIRST_RUN_FACTOR = 6;
 const RECOVERY_MS = 30_000;
 
 export async function measureBalancing(options: Options): Promise<Balancing> {
@@ -55,7 +57,8 @@ export async function measureBalancing(options: Options): Promise<Balancing> {
   const rows: BalancingRow[] = [];
   const progress = new Progress(5);
   // Discard the first run, which warms up the processes.
-  await measureRouting('L4', null, { target, balancer, options, progress });
+  const warmUp = { ...options, seconds: options.seconds * FIRST_RUN_FACTOR };
+  await measureRouting('L4', null, { target, balancer, options: warmUp, progress });
   for (const paused of [null, last]) {
     for (const way of ['L4', 'L7'] as const) {
       await untilReady(target);

@@ -1,15 +1,10 @@
 /** Compares Fulcrum with Redis, etcd and NATS. Each store runs three servers and one client process. */
 import { FULCRUM, FULCRUM_GUARANTEES, THIS_CHECKOUT } from '../compare/checkout.js';
-import {
-  compare,
-  type AbsentSide,
-  type CompareOptions,
-  type Comparison,
-  type PlannedSide,
-} from '../compare/compare.js';
+import { compare, type AbsentSide, type Comparison, type PlannedSide } from '../compare/compare.js';
 import {
   COMPARED_NAMES,
   COMPARED_WORKLOADS,
+  OPEN_LOOP,
   type ComparedName,
   type Guarantees,
   type PeerSelection,
@@ -17,10 +12,11 @@ import {
 import { checkComparisonTargets, findRow, type ComparisonTarget } from '../compare/comparison-targets.js';
 import { isClientBound, type ComparedRow } from '../compare/comparison.js';
 import { buildEtcdGo, ETCD_GO } from '../compare/etcd-go.js';
+import { compareAtFixedRate, type FixedRateOptions, type FixedRateRow } from '../compare/fixed-rate.js';
 import { installClient, sideNameOf, versionOf, type Peer } from '../compare/peer.js';
 import { PEERS } from '../compare/peers.js';
 
-interface PeerOptions extends CompareOptions {
+interface PeerOptions extends FixedRateOptions {
   readonly compared?: PeerSelection;
 }
 
@@ -36,6 +32,8 @@ export interface PeerComparison extends Comparison {
   readonly rows: readonly PeerRow[];
   /** The results of the clients that were slower. */
   readonly slowerRows: readonly PeerRow[];
+  /** The latencies under an open-loop load, by store and step. */
+  readonly openLoop: readonly FixedRateRow[];
   /** Versions of the servers, by name. */
   readonly versions: Readonly<Record<string, string>>;
   /** Versions of the client packages, by name. */
@@ -47,6 +45,9 @@ export interface PeerComparison extends Comparison {
 interface PlannedStore extends PlannedSide, Pick<Peer, 'client' | 'guarantees'> {
   readonly store: string;
 }
+
+/** Shorter rounds mostly miss checkpoints and compactions. */
+const SUSTAINED_SECONDS = 15;
 
 const target = (call: ComparedName, side: string, bound: number): ComparisonTarget => ({
   ...{ side: FULCRUM, call, concurrency: COMPARED_WORKLOADS[call].concurrency, figure: 'opsPerSecond', bound },
@@ -77,7 +78,18 @@ export async function measurePeers(
     throw new Error(
       `Nothing was measured. ${[...found.skipped.map(({ side, reason }) => `${side}: ${reason}.`), ...warnings].join(' ')}`,
     );
-  const comparison = await compare(planned, [], options, keys);
+  const comparison = await compare(
+    planned.filter(({ cases }) => cases.length > 0),
+    [],
+    options,
+    keys,
+  );
+  const openLoop = await compareAtFixedRate(
+    planned
+      .filter(({ guarantees }) => runsOpenLoop(guarantees, selection))
+      .map((side) => ({ ...side, name: side.store })),
+    options,
+  );
   const all = comparison.rows.map((row): PeerRow => {
     const { store, client, guarantees } = planned.find(({ name }) => name === row.side)!;
     const guarantee = guarantees[COMPARED_WORKLOADS[row.call].needs]!;
@@ -93,10 +105,24 @@ export async function measurePeers(
     ...comparison,
     rows,
     slowerRows: all.filter((row) => !rows.includes(row)),
+    openLoop: openLoop.rows,
+    failures: [...comparison.failures, ...openLoop.failures],
     marks,
     ...found,
-    warnings: [...warnings, ...comparison.warnings],
+    warnings: [...warnings, ...comparison.warnings, ...shortRoundWarnings(rows, options.seconds)],
   };
+}
+
+function shortRoundWarnings(rows: readonly PeerRow[], seconds: number): string[] {
+  const hasWrites = rows.some(
+    ({ call, concurrency }) => concurrency > 1 && COMPARED_WORKLOADS[call].needs.startsWith('put'),
+  );
+  if (!hasWrites || seconds >= SUSTAINED_SECONDS) return [];
+  return [`Rounds of ${seconds} s can overstate write rates. Use --seconds ${SUSTAINED_SECONDS} for sustained rates.`];
+}
+
+function runsOpenLoop(guarantees: Guarantees, selection: PeerSelection): boolean {
+  return guarantees.getLinearizable !== undefined && includes(selection.workloads, OPEN_LOOP);
 }
 
 /** Keeps the fastest row of each store and case. A row without errors beats any row with errors. */
@@ -133,7 +159,8 @@ function planStores(
       );
     }
     const side = plan(peer.name, sideNameOf(peer), peer.client, peer.guarantees);
-    const found = side.cases.length === 0 ? { reason: 'it supports none of the selected workloads' } : findPeer(peer);
+    const hasWork = side.cases.length > 0 || runsOpenLoop(peer.guarantees, selection);
+    const found = hasWork ? findPeer(peer) : { reason: 'it supports none of the selected workloads' };
     if ('reason' in found) {
       skipped.set(found.reason + peer.name, { side: peer.name, reason: found.reason });
       continue;

@@ -4,9 +4,10 @@ import { COMPARED_NAMES, COMPARED_WORKLOADS } from '../load/compared-workloads.j
 import { conditionLines, rowTable, targetLines } from '../compare/comparison-report.js';
 import { findRow } from '../compare/comparison-targets.js';
 import type { ComparedCase, ComparedRow } from '../compare/comparison.js';
+import type { FixedRateRow } from '../compare/fixed-rate.js';
 import type { PeerComparison, PeerRow } from '../measures/peers.js';
 import { alignedTable, type Column } from '../text/aligned-table.js';
-import { milliseconds, share, thousands } from '../text/number-format.js';
+import { errorCounts, milliseconds, share, thousands } from '../text/number-format.js';
 
 type Case = Omit<ComparedCase, 'side'>;
 
@@ -41,12 +42,15 @@ export function peersLines(comparison: PeerComparison): string[] {
       ),
     ),
     ...section('Latency of a single caller, median / p99 in ms', latencyTable(rows, cases.filter(isLatency))),
+    ...section('Latency at a fixed rate, in ms', fixedRateLines(comparison.openLoop)),
     ...section(
       'All measurements',
-      rowTable(details, [
-        ['client', (row) => row.client],
-        ['guarantee', (row) => row.guarantee],
-      ]),
+      details.length === 0
+        ? []
+        : rowTable(details, [
+            ['client', (row) => row.client],
+            ['guarantee', (row) => row.guarantee],
+          ]),
     ),
     ...section('Targets', targetLines(comparison)),
   ];
@@ -91,6 +95,28 @@ function latencyTable(rows: readonly PeerRow[], cases: readonly Case[]): string[
       ...cellsOf(rows, one, ({ p50Ms, p99Ms }) => `${milliseconds(p50Ms)} / ${milliseconds(p99Ms)}`),
     ]),
   );
+}
+
+function fixedRateLines(rows: readonly FixedRateRow[]): string[] {
+  if (rows.length === 0) return [];
+  const figures = ['Calls/s', 'Seconds', 'p50', 'p99', 'p99.9', 'Failed'].map((title): Column => [title, true]);
+  const steps = [...new Set(rows.map(({ step }) => step))];
+  const cells = steps
+    .flatMap((step) => rows.filter((row) => row.step === step))
+    .map(({ step, side, rate, seconds, latencyMs: { p50, p99, p999 }, calls, failed, errors }) => [
+      step,
+      side,
+      thousands(rate),
+      String(seconds),
+      ...[p50, p99, p999].map((ms) => (failed === calls ? '-' : milliseconds(ms))),
+      `${thousands(failed)} of ${thousands(calls)}`,
+      errorCounts(errors).join(', '),
+    ]);
+  return [
+    'Each store runs alone: 70 % linearizable gets, 20 % overwrites and 10 % inserts. Latency counts from when a call was due.',
+    '',
+    ...alignedTable([['Step', false], ['Store', false], ...figures, ['Errors', false]], cells),
+  ];
 }
 
 function cellsOf(rows: readonly PeerRow[], one: Case, figure: (row: ComparedRow) => string): string[] {

@@ -8,13 +8,31 @@ import { redis } from '../../bench/compare/redis.js';
 import { StoreLoad } from '../../bench/compare/store-load.js';
 import type { Store } from '../../bench/compare/store.js';
 import { IncompressibleValues } from '../../bench/load/random-data.js';
-import { fastestRows, measurePeers } from '../../bench/measures/peers.js';
+import { fastestRows, measurePeers, type PeerComparison } from '../../bench/measures/peers.js';
 import { peersLines } from '../../bench/report/peer-tables.js';
 
-const OPTIONS = { seconds: 0.05, rounds: 1, warmup: 0, keys: 120, seed: 1 };
+const OPTIONS = { seconds: 0.05, rounds: 1, warmup: 0, keys: 120, seed: 1, rate: 400 };
 const withoutGo = (): { reason: string } => ({ reason: 'Go is not installed' });
 const missing = PEERS.filter((peer) => versionOf(peer) === undefined).map(({ program }) => program);
 const withPeers = missing.length === 0 ? test.serial : test.skip;
+
+const OPEN_LOOP_ROWS = ['Fulcrum', 'etcd'].flatMap((store) =>
+  ['restarted 20', 'light 5', 'steady 20'].map((step) => `${store} ${step}`),
+);
+/** Lists the number of calls that succeeded in each step. */
+const openLoopOf = ({ openLoop }: PeerComparison) =>
+  openLoop.map(({ side, step, calls, failed }) => `${side} ${step} ${calls - failed}`);
+
+withPeers('the open loop runs alone on the stores with linearizable reads, also without Go', async (t) => {
+  const compared = await measurePeers({ ...OPTIONS, compared: { workloads: ['open-loop'] } }, PEERS, withoutGo);
+  t.deepEqual([...compared.rows, ...compared.failures], []);
+  t.deepEqual(
+    compared.skipped.map(({ side }) => side),
+    ['Redis', 'NATS'],
+  );
+  t.deepEqual(openLoopOf(compared), OPEN_LOOP_ROWS);
+  t.regex(peersLines(compared).join('\n'), /^\| light +\| etcd +\| +100 \| +0\.05 \|( +[\d.]+ \|){3} +0 of 5 \|/m);
+});
 
 withPeers('every store runs every workload that it supports, without errors', async (t) => {
   const compared = await measurePeers({ ...OPTIONS, compared: { concurrency: [4] } });
@@ -33,6 +51,7 @@ withPeers('every store runs every workload that it supports, without errors', as
     t.true(row.opsPerSecond > 0 && row.p50Ms > 0);
     t.deepEqual(row.errors, {});
   }
+  t.deepEqual(openLoopOf(compared), OPEN_LOOP_ROWS);
   const text = peersLines(compared).join('\n');
   t.regex(text, /^\| Workload +\| Callers \| +Fulcrum \| +etcd \| +Redis \| +NATS \| Fulcrum \/ etcd \|$/m);
   t.regex(text, /^\| Page of 50 items +\| +4 \|( +[\d,]+\*? \|){3} +- \| +[\d.]+ \|$/m);
