@@ -6,11 +6,9 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { clientPages, NAME, renamed } from './client-pages.mjs';
 import { SDK_ENTRIES, writePortable } from './portable.mjs';
 import { root } from './root.mjs';
-
-const NAME = 'fulcrum-client';
-const PAGE_LINK = /\[([^\]]+)\]\((?!https?:|#)([^)#]*)[^)]*\)/g;
 
 /** The output folder. As a postpack hook, this script follows `npm pack --pack-destination`. */
 const folder = process.argv[2] ?? process.env['npm_config_pack_destination'] ?? '.';
@@ -22,7 +20,7 @@ async function pack(destination) {
   try {
     await writePortable(SDK_ENTRIES, join(stage, 'dist'), renamed);
     writeFileSync(join(stage, 'package.json'), JSON.stringify(manifest(), undefined, 2));
-    writeDocs(stage);
+    for (const [name, text] of clientPages()) writeFileSync(join(stage, name), text);
     cpSync(join(root, 'LICENSE'), join(stage, 'LICENSE'));
     cpSync(join(root, 'proto'), join(stage, 'proto'), { recursive: true });
     mkdirSync(destination, { recursive: true });
@@ -66,42 +64,4 @@ function manifest() {
     sideEffects: false,
     ...peers,
   };
-}
-
-/** Writes docs/sdk/client.md as the README, and beside it the pages in its list of links. Links to other pages become text.
- * @param {string} stage
- */
-function writeDocs(stage) {
-  const about = `# ${NAME}
-
-The SDK of Fulcrum, a distributed key-value store with tunable consistency. It has no dependencies or native code, and works with \`import\`, \`require\`, Jest and esbuild. The server, the \`fulcrum\` command and the chaos harness are in \`fulcrum-kv\`.`;
-  const sdk = readPage('sdk.md');
-  const pages = [...sdk.matchAll(/^[-|] \[[^\]]+\]\(([\w-]+\.md)\)/gm)].map(([, name = '']) => name);
-  /** @param {string} name @param {string} text */
-  const write = (name, text) => {
-    const linked = text.replaceAll(PAGE_LINK, (link, label, page) => {
-      if (page === 'sdk.md') return link.replace('(sdk.md', '(README.md');
-      return pages.includes(page) ? link : label;
-    });
-    writeFileSync(join(stage, name), linked);
-  };
-  write(
-    'README.md',
-    renamed(sdk).replace(/^# .*$/m, () => about),
-  );
-  // The installation page describes both packages by name.
-  for (const name of pages) write(name, name === 'installation.md' ? readPage(name) : renamed(readPage(name)));
-}
-
-/** @param {string} name */
-function readPage(name) {
-  return readFileSync(join(root, 'docs', name), 'utf8');
-}
-
-/**
- * Replaces `fulcrum-kv` with this package's name, except in entry points that only `fulcrum-kv` has.
- * @param {string} text
- */
-function renamed(text) {
-  return text.replaceAll(/fulcrum-kv(?!\/(?:cluster|chaos))/g, NAME);
 }

@@ -84,6 +84,8 @@ test.serial('fulcrum-client is small, has no native code, and works on its own',
     [],
   );
   t.log(`${packages.length} packages, ${(bytes / 1e6).toFixed(1)} MB`);
+  for (const page of ['README.md', 'writes.md'])
+    t.true(existsSync(join(alone.folder, 'node_modules', 'fulcrum-client', page)), page);
 
   t.deepEqual(await outputOf(CLIENT_PROGRAM, alone, ...addresses), {
     guarantee: 'linearizable',
