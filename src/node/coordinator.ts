@@ -1,11 +1,11 @@
-/** Chooses the execution path of a request from its consistency level, the policy and the reachable replicas. */
+/**
+ * Starts a request that this node coordinates, or refuses it if too few replicas are reachable. The path of a read is
+ * chosen here, and that of a write in writes/write-paths.ts.
+ */
 import { isReserved } from '../core/idempotency/idempotency-record.js';
 import { countBits, majority, perLevel, replicasIn, requiredReplicas, type Level } from '../core/level.js';
 import { isConsensus, servesWithoutMajority, type Policy, type PolicyState } from '../core/policy.js';
 import type { GetRequest, MutateRequest } from '../core/requests/request.js';
-import { LwwCall, type HintSender } from './writes/lww-call.js';
-import { LwwBatch } from './writes/lww-batch.js';
-import { MutationCall } from './writes/mutation-call.js';
 import type { PendingRequest } from './requests/pending-request.js';
 import { ReadCall } from './reads/read-call.js';
 import { ReadBatch } from './reads/read-batch.js';
@@ -18,16 +18,12 @@ import { readLocally } from './reads/local-read.js';
 export class Coordinator {
   readonly #context: CoordinatorContext;
   readonly #policies: { readonly policyState: PolicyState };
-  readonly #hintSender: HintSender;
-  readonly #lwwWrites: CoordinatorContext['ownerWrites'];
   readonly #reads: Readonly<Record<Level, { take(pending: PendingRequest<GetRequest>): boolean }>>;
 
   /** `policies.policyState` is the node's current policy. */
-  constructor(context: CoordinatorContext, policies: { readonly policyState: PolicyState }, hintSender: HintSender) {
+  constructor(context: CoordinatorContext, policies: { readonly policyState: PolicyState }) {
     this.#context = context;
     this.#policies = policies;
-    this.#hintSender = hintSender;
-    this.#lwwWrites = new RequestBatcher((_, bulk) => new LwwBatch(context, bulk, hintSender));
     this.#reads = perLevel((level) => new RequestBatcher((replicas) => this.#readRound(level, replicas)));
   }
 
@@ -53,34 +49,16 @@ export class Coordinator {
   }
 
   mutate(pending: PendingRequest<MutateRequest>): void {
-    const { replicas, level, request } = pending;
+    const { key, replicas, level } = pending;
     const reachable = this.#countReachable(pending);
-    const required = requiredReplicas(level, replicas.length);
-    const hasMajority = reachable >= majority(replicas.length);
-    const { form } = request.operation;
-    this.#context.intents.resumeIfReleased(pending.key);
-    const degraded = reachable < required;
-    if (!hasMajority && (form === 'consensus' || !servesWithoutMajority(this.#policy))) {
-      this.#refuse(pending, Math.max(required, majority(replicas.length)), reachable);
-    } else if (degraded && !servesWithoutMajority(this.#policy)) this.#refuse(pending, required, reachable);
-    else if (form !== 'lww' && hasMajority) {
-      if (!degraded && this.#tryBatch(pending, this.#context.ownerWrites)) return;
-      new MutationCall(this.#context, { pending, degraded, mayHaveApplied: false }).start();
-    } else {
-      if (!degraded && hasMajority && this.#tryBatch(pending, this.#lwwWrites)) return;
-      const plan = { required: degraded ? reachable : required, degraded };
-      new LwwCall(this.#context, pending, plan, this.#hintSender).start();
-    }
+    this.#context.intents.resumeIfReleased(key);
+    if (this.#context.writePaths.start(pending, this.#policy)) return;
+    this.#refuse(pending, Math.max(requiredReplicas(level, replicas.length), majority(replicas.length)), reachable);
   }
 
   /** Whether a read uses consensus. The cluster's own reads always do, so it never acts on an uncommitted write. */
   #isConsistent({ key, level, request }: PendingRequest<GetRequest>): boolean {
     return isConsensus(this.#policy, level) || isReserved(key) || request.validation !== undefined;
-  }
-
-  /** Tries to add the write to the current batch. Returns false if the write must be executed individually. */
-  #tryBatch(pending: PendingRequest<MutateRequest>, rounds: CoordinatorContext['ownerWrites']): boolean {
-    return !this.#context.queue.isBusy(pending.key) && rounds.take(pending);
   }
 
   #readRound(level: Level, replicas: number): ReadBatch {

@@ -11,26 +11,32 @@ import { PeerLinks } from './peers/peer-links.js';
 import { peerPositionsEntry } from './replica/persistent-metadata.js';
 import { Replica } from './replica/replica.js';
 import type { Admission } from './admission/load-shedding.js';
-import { FirstWrites } from './writes/first-writes.js';
 import { KeyQueue } from './requests/key-queue.js';
-import { OwnerWriteBatch } from './writes/owner-write-batch.js';
 import { PrepareQuorums } from './requests/prepare-quorums.js';
-import { RequestBatcher } from './requests/request-batch.js';
 import { CallsInProgress, type CoordinatorContext } from './requests/coordinator-context.js';
 import { UncommittedWrites } from './requests/uncommitted-writes.js';
 import { SpacePolicy } from './replica/space-policy.js';
 import { IntentWaits } from './transaction/intent-waits.js';
 import type { Kv } from '../ports/kv.js';
 import { OutcomeRetention } from './idempotency/outcome-retention.js';
+import type { HintSender } from './writes/lww-call.js';
+import { WritePaths } from './writes/write-paths.js';
+
+/** Access to the components that are created after the context. */
+interface LaterComponents {
+  readonly execute: Kv['execute'];
+  readonly recover: IntentWaits['recover'];
+  readonly hintSender: () => HintSender;
+}
 
 export function createNodeContext(
   options: NodeOptions,
   heard: PeerWalPositions,
   ring: Ring,
   admission: Admission,
-  { execute, recover }: { readonly execute: Kv['execute']; readonly recover: IntentWaits['recover'] },
+  { execute, recover, hintSender }: LaterComponents,
 ): CoordinatorContext {
-  const { self, clock, random, memory } = options;
+  const { self, clock, random, memory, firstWriteLoadMin } = options;
   const { policyState, floor, membershipConfig } = memory;
   const { addresses } = membershipConfig.layout ?? options.cluster;
   const links = new PeerLinks({ ...options, self: self.node, heard, addresses, isFull: () => space.isFull });
@@ -56,8 +62,8 @@ export function createNodeContext(
     uncommitted: new UncommittedWrites(),
     retention: new OutcomeRetention(() => context, execute, self.incarnation, options.wireVersion),
     intents: new IntentWaits(() => context, recover),
-    ownerWrites: new RequestBatcher((_, bulk) => new OwnerWriteBatch(context, bulk)),
-    firstWrites: new FirstWrites(() => context, admission, options.firstWriteLoadMin),
+    writePaths: new WritePaths({ context: () => context, hintSender, load: admission, firstWriteLoadMin }),
+    firstWrites: { peerFloor: 0 },
     timed: () => undefined,
   };
   return context;

@@ -84,6 +84,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#context = createNodeContext(options, heard, this.#ring, this.#admission, {
       execute: this.#executeInternal,
       recover: (key, { attempt }, done) => this.#router.transactions.releases.recover(attempt, [key], done),
+      hintSender: () => this.#background,
     });
     this.live = new LiveStatsCollector({
       cluster: cluster.name ?? '',
@@ -135,7 +136,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   #createRouter(): RequestRouter {
     return new RequestRouter({
       context: this.#context,
-      coordinator: new Coordinator(this.#context, this.#background.policy, this.#background),
+      coordinator: new Coordinator(this.#context, this.#background.policy),
       ...this.#membership,
       execute: this.#executeInternal,
       onRead: (pending) => this.live.reading(pending),

@@ -25,6 +25,8 @@ import type { Intent } from '../../core/register/intent.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { RetentionPolicy } from '../../core/register/owner-path.js';
 import type { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
+import type { Policy } from '../../core/policy.js';
+import type { Decided } from '../../core/register/mutation.js';
 
 export interface CoordinatorContext {
   readonly self: ProcessId;
@@ -42,20 +44,17 @@ export interface CoordinatorContext {
   readonly shapes: ReceiptShapes;
   readonly log: Log;
   readonly calls: CallsInProgress;
-  /** Batches the writes to keys that this node owns, meaning that it can write them in one round trip. */
-  readonly ownerWrites: {
-    /**
-     * Adds a write to the current batch. Returns false, without applying the write, if it must be executed
-     * individually.
-     */
-    take(pending: PendingRequest<MutateRequest>): boolean;
+  /** Chooses the path of each write (writes/write-paths.ts). */
+  readonly writePaths: {
+    /** Starts a new write. Returns false, without answering it, if too few replicas are reachable. */
+    start(pending: PendingRequest<MutateRequest>, policy: Policy): boolean;
+    /** Starts a write at the head of its key's queue on a fast path, or returns `slow` for the caller to run it. */
+    startQueued(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath;
   };
-  /** Batches the writes to keys that have no state (docs/protocol.md rule 27). */
+  /** What the writes to keys without a state must know about the other replicas (docs/protocol.md rule 27). */
   readonly firstWrites: {
     /** The time of the highest ballot floor that a replica has reported in a promise. */
     peerFloor: Micros;
-    /** Takes over a write at the head of its key's queue. Returns false if the write needs the slow path. */
-    take(pending: PendingRequest<MutateRequest>): boolean;
   };
   readonly uncommitted: UncommittedWrites;
   /** Manages the outcomes that keys retain for writes with an idempotency key (docs/protocol.md rule 20). */
@@ -84,6 +83,22 @@ export interface CoordinatorContext {
   /** Returns the timeout for one attempt, which grows with this node's in-flight load. */
   readonly attemptTimeoutMs: () => number;
   readonly counters: { ownerRounds: number; slowRounds: number };
+}
+
+export type ConsensusPath = 'owner' | 'first' | 'slow';
+
+/** A write in its key's queue. */
+export interface QueuedWrite {
+  readonly pending: PendingRequest<MutateRequest>;
+  /**
+   * Whether the policy favours availability and has lowered the consistency level from ALL to a majority, because a
+   * replica is unreachable.
+   */
+  readonly degraded: boolean;
+  /** Whether an earlier attempt on this node may have applied the write. */
+  readonly mayHaveApplied: boolean;
+  /** The outcome that the owner path computed, if the write failed to get a majority there. */
+  readonly ownerOutcome?: Decided;
 }
 
 /** One execution of a write whose outcome its key retains. */

@@ -1,16 +1,15 @@
-/** Coordinates the writes to one key that could not complete in a batch (docs/protocol.md rules 7, 10 and 13). */
+/** Holds writes in their key's queue, and runs those that need the slow path (docs/protocol.md rules 7, 10 and 13). */
 import { damagedKey } from '../../core/requests/damage-refusal.js';
 import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
 import { blockingIntent, type Decided, type Outcome } from '../../core/register/mutation.js';
 import type { Proposer } from '../../core/register/proposer.js';
-import { withCounter, type MutateRequest, type Reply } from '../../core/requests/request.js';
+import { withCounter, type Reply } from '../../core/requests/request.js';
 import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
-import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { QueuedCall } from '../requests/key-queue.js';
 import { catchUp, SlowPath } from '../requests/slow-path.js';
-import type { Ticking, CoordinatorContext } from '../requests/coordinator-context.js';
+import type { Ticking, CoordinatorContext, ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
 import { includesOwnerWrite } from '../../core/register/owner-path.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { isStep, readsState } from '../../core/register/operation.js';
@@ -19,17 +18,7 @@ import { BLOCKED } from '../../core/transaction/transaction-replies.js';
 import { queuePosition, waitDeadlineMs, withTimeToFinish } from './waiting-write.js';
 
 /** One of the write requests that are combined into a single consensus round. */
-interface Member {
-  readonly pending: PendingRequest<MutateRequest>;
-  /**
-   * Whether the policy favours availability and has lowered the consistency level from ALL to a majority, because a
-   * replica is unreachable.
-   */
-  readonly degraded: boolean;
-  /** Whether an earlier attempt on this node may have applied the write. */
-  readonly mayHaveApplied: boolean;
-  /** The outcome that the owner path computed, if the write failed to get a majority there. */
-  readonly ownerOutcome?: Decided;
+interface Member extends QueuedWrite {
   /** Whether an intent in the local record may be out of date, so that only a prepare round can tell. */
   readonly mayBeStale?: boolean;
   /** Set once the write has waited for a transaction: when it stops waiting, for this one or any later one. */
@@ -70,14 +59,22 @@ export class MutationCall implements QueuedCall, Ticking {
   }
 
   enter(): void {
-    const { calls, queue, replica } = this.#context;
+    const { calls, queue, replica, writePaths } = this.#context;
     replica.newest(this.#key, ({ state }) => {
-      if (state === null && this.#tryFirstWrite()) return;
-      this.#members = this.#members.filter((member) => !member.pending.isAnswered && !this.#tryBatch(member));
+      const isOnlyWriteOfNewKey = state === null && this.#members.length === 1;
+      const slow: Member[] = [];
+      let path: ConsensusPath | undefined;
+      for (const member of this.#members) {
+        if (member.pending.isAnswered) continue;
+        path = writePaths.startQueued(member, isOnlyWriteOfNewKey);
+        if (path === 'slow') slow.push(member);
+      }
+      this.#members = slow;
       if (state !== null) this.#members = this.#members.filter((member) => !this.#tryWait(member));
       if (!this.hasEnded) return this.#propose();
       calls.ends(this);
-      queue.leave(this.#key);
+      // A first write keeps the head of the queue until it ends.
+      if (path !== 'first') queue.leave(this.#key);
     });
   }
 
@@ -115,17 +112,6 @@ export class MutationCall implements QueuedCall, Ticking {
     else for (const { pending } of late) pending.answer(refusals.late(true));
   }
 
-  /**
-   * Tries to move the write into a single-round-trip batch, which may be possible once the record is cached and the key
-   * is idle.
-   */
-  #tryBatch({ pending, degraded, mayHaveApplied, ownerOutcome }: Member): boolean {
-    // A lock leaves no window entry, so the batch that it failed in would take it again and again (rule 6d).
-    if (ownerOutcome !== undefined && isStep(pending.request.operation.mutation)) return false;
-    const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'lww';
-    return isNew && this.#context.ownerWrites.take(pending);
-  }
-
   /** Makes the write wait if the local record is locked. A prepare round would interrupt the key's owner (rule T7). */
   #tryWait(member: Member): boolean {
     if (member.mayBeStale === true || member.mayHaveApplied) return false;
@@ -160,16 +146,6 @@ export class MutationCall implements QueuedCall, Ticking {
       },
       timeOut: () => pending.answer(refusals.stillLocked(mayHaveApplied)),
     });
-  }
-
-  /** Tries to hand a single new write, and with it the key's queue, to a batch of first writes. */
-  #tryFirstWrite(): boolean {
-    if (this.#members.length !== 1) return false;
-    const { pending, degraded, mayHaveApplied } = this.#members[0]!;
-    if (degraded || mayHaveApplied || pending.isAnswered || !this.#context.firstWrites.take(pending)) return false;
-    this.#members = [];
-    this.#context.calls.ends(this);
-    return true;
   }
 
   /** Fails timed-out requests and removes them, so that their operations are not proposed. */

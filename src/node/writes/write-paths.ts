@@ -1,0 +1,150 @@
+/**
+ * Chooses the path of every write that this node coordinates. The rules are those of docs/protocol.md.
+ *
+ * | Path  | For                           | Round trips | Rule | Class                 |
+ * | ----- | ----------------------------- | ----------- | ---- | --------------------- |
+ * | LWW   | a write without consensus     | 1           | 11   | `LwwBatch`, `LwwCall` |
+ * | owner | a key that this node owns     | 1           | 6    | `OwnerWriteBatch`     |
+ * | first | a key that has no state       | 1           | 27   | `FirstWriteBatch`     |
+ * | slow  | every other consensus write   | 2           | 7    | `MutationCall`        |
+ *
+ * A consensus write that cannot start on arrival joins its key's queue. Its path is chosen at the head of the queue,
+ * because only then is the key's record loaded and no earlier round can change it. A write that fails on a fast path
+ * falls back to the slow path, under the same operation ID.
+ */
+import { CLOCK_BOUND_MS, PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency/idempotency-record.js';
+import type { MutateRequest } from '../../core/requests/request.js';
+import type { CoordinatorContext, ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
+import { FirstWriteBatch } from './first-write-batch.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import { RequestBatcher } from '../requests/request-batch.js';
+import { countBits, majority, requiredReplicas } from '../../core/level.js';
+import { servesWithoutMajority, type Policy } from '../../core/policy.js';
+import { isStep } from '../../core/register/operation.js';
+import { LwwBatch } from './lww-batch.js';
+import { LwwCall, type HintSender } from './lww-call.js';
+import { MutationCall } from './mutation-call.js';
+import { OwnerWriteBatch } from './owner-write-batch.js';
+
+/**
+ * With fewer requests in flight there is little CPU time to save, and more of the slow path's failures are definite.
+ */
+const FIRST_WRITE_LOAD_MIN = 16;
+
+type PendingWrite = PendingRequest<MutateRequest>;
+type ArrivalPath = 'owner' | 'queue' | 'lww-batch' | 'lww-alone' | 'refused';
+
+/** Returns the path that a new write tries first. `isKeyBusy` means that the key's queue is not empty. */
+export function pathOnArrival(pending: PendingWrite, policy: Policy, isKeyBusy: boolean): ArrivalPath {
+  const { form } = pending.request.operation;
+  const hasMajority = reachableReplicas(pending) >= majority(pending.replicas.length);
+  const hasEnoughReplicas = hasMajority && !isDegraded(pending);
+  if (hasEnoughReplicas && !isKeyBusy) return form === 'lww' ? 'lww-batch' : 'owner';
+  if (!hasEnoughReplicas && !servesWithoutMajority(policy)) return 'refused';
+  if (hasMajority && form !== 'lww') return 'queue';
+  return form === 'consensus' ? 'refused' : 'lww-alone';
+}
+
+/** Returns the path that a write tries first at the head of its key's queue. */
+export function pathAfterQueue(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath {
+  const { form, mutation } = write.pending.request.operation;
+  if (write.degraded || write.mayHaveApplied || form === 'lww') return 'slow';
+  if (isOnlyWriteOfNewKey) return 'first';
+  // A lock leaves no window entry, so the batch that it failed in would take it again and again (rule 6d).
+  return write.ownerOutcome !== undefined && isStep(mutation) ? 'slow' : 'owner';
+}
+
+interface WritePathsDeps {
+  readonly context: () => CoordinatorContext;
+  readonly hintSender: () => HintSender;
+  readonly load: { readonly requests: number };
+  readonly firstWriteLoadMin: number | undefined;
+}
+
+/** Starts writes on their paths. A batch declines a write, without applying it, if the key's record rules it out. */
+export class WritePaths {
+  readonly #lwwWrites = new RequestBatcher(
+    (_, bulk) => new LwwBatch(this.deps.context(), bulk, this.deps.hintSender()),
+  );
+  readonly #ownerWrites = new RequestBatcher((_, bulk) => new OwnerWriteBatch(this.deps.context(), bulk));
+  readonly #firstWrites = new RequestBatcher((_, bulk) => new FirstWriteBatch(this.deps.context(), bulk));
+
+  constructor(private readonly deps: WritePathsDeps) {}
+
+  start(pending: PendingWrite, policy: Policy): boolean {
+    switch (pathOnArrival(pending, policy, this.deps.context().queue.isBusy(pending.key))) {
+      case 'owner':
+        if (!this.#ownerWrites.take(pending)) this.#enqueue(pending);
+        return true;
+      case 'queue':
+        this.#enqueue(pending);
+        return true;
+      case 'lww-batch':
+        if (!this.#lwwWrites.take(pending)) this.#startLwwAlone(pending);
+        return true;
+      case 'lww-alone':
+        this.#startLwwAlone(pending);
+        return true;
+      case 'refused':
+        return false;
+    }
+  }
+
+  startQueued(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath {
+    switch (pathAfterQueue(write, isOnlyWriteOfNewKey)) {
+      case 'first':
+        return this.#tryFirstWrite(write.pending) ? 'first' : this.startQueued(write, false);
+      case 'owner':
+        return this.#ownerWrites.take(write.pending) ? 'owner' : 'slow';
+      case 'slow':
+        return 'slow';
+    }
+  }
+
+  #enqueue(pending: PendingWrite): void {
+    new MutationCall(this.deps.context(), { pending, degraded: isDegraded(pending), mayHaveApplied: false }).start();
+  }
+
+  #startLwwAlone(pending: PendingWrite): void {
+    const degraded = isDegraded(pending);
+    const required = degraded ? reachableReplicas(pending) : requiredReplicas(pending.level, pending.replicas.length);
+    new LwwCall(this.deps.context(), pending, { required, degraded }, this.deps.hintSender()).start();
+  }
+
+  #tryFirstWrite(pending: PendingWrite): boolean {
+    return (
+      this.#isFirstWriteWorthwhile(pending) && this.#isFirstWriteAllowed(pending) && this.#firstWrites.take(pending)
+    );
+  }
+
+  #isFirstWriteWorthwhile({ key, replicas }: PendingWrite): boolean {
+    const { self, links, prepareQuorums } = this.deps.context();
+    const isBusy = this.deps.load.requests >= (this.deps.firstWriteLoadMin ?? FIRST_WRITE_LOAD_MIN);
+    if (isBusy && prepareQuorums.of(replicas) !== replicas) return true;
+    if (!isIdempotencyRecordKey(key)) return false;
+    // Busy peers answer late, and the slow path would make them busier.
+    const acceptsBallot = (id: string): boolean => links.clocks.offsetMs(id) > -CLOCK_BOUND_MS;
+    if (isBusy && !prepareQuorums.isAvoided(self.node) && replicas.every(acceptsBallot)) return true;
+    // Idempotent updates run one at a time per key, so each round trip between zones lowers their rate.
+    const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_SPREAD_AFTER_MS;
+    return replicas.every((id) => id === self.node || isFar(id));
+  }
+
+  #isFirstWriteAllowed({ key, replicas, level, unreachable }: PendingWrite): boolean {
+    const { self, links, ring } = this.deps.context();
+    if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL') return false;
+    const shouldOwn = isReserved(key) ? isIdempotencyRecordKey(key) : replicas[0] === self.node;
+    if (!shouldOwn || !ring.isAt(key, replicas)) return false;
+    return replicas.every((id) => id === self.node || links.supports(id, 'firstWrites'));
+  }
+}
+
+function reachableReplicas({ replicas, unreachable }: PendingWrite): number {
+  return replicas.length - countBits(unreachable);
+}
+
+/** Whether fewer replicas are reachable than the write's level requires. */
+function isDegraded(pending: PendingWrite): boolean {
+  return reachableReplicas(pending) < requiredReplicas(pending.level, pending.replicas.length);
+}
