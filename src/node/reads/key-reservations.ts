@@ -7,7 +7,7 @@ import { RESERVATION_MS } from '../../core/requests/reservation.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import type { CommittedWrite } from './read-from-write.js';
-import { WriteObservers } from '../writes/write-observers.js';
+import { WriteObservers } from './write-observers.js';
 
 /** Reads per reservation. The holder can still lose to writes that other clients prepared before it reserved the key. */
 const READS_MAX = 3;

@@ -10,6 +10,7 @@ import {
   sameBallot,
   type Ballot,
   type Micros,
+  type ProcessId,
 } from '../../core/register/ballot.js';
 import { violated } from '../../core/invariants.js';
 import { DAMAGED, isDamaged } from '../../core/register/damaged-record.js';
@@ -37,22 +38,85 @@ import {
 } from '../../core/register/register.js';
 import { factsOf, floorViolation, recordViolation, type ChangeCause } from '../../core/register/record-invariants.js';
 import type { GetRequest } from '../../core/requests/request.js';
-import type { MetadataChange, StoreBatch } from '../../ports/store.js';
+import type { MetadataChange, StoreBatch, LoggedStore } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
 import { BulkWriter } from './bulk-writer.js';
 import { CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
-import { AcceptorContext } from './acceptor-context.js';
 import { BallotLoader } from './ballot-loader.js';
 import { RangeLoader } from './range-loader.js';
-import { scanCaches } from './scan-caches.js';
 import { OwnerPath } from './owner-path.js';
 import { RecordTable, type CachedRecord } from '../records/record-table.js';
 import type { RecordStep, RecordWatcher } from './record-watcher.js';
 import { RecordLoader } from './record-loader.js';
-import type { ReplicaOptions } from './replica-options.js';
-import { NO_SPACE } from './space-policy.js';
+import { NO_SPACE, type SpacePolicy } from './space-policy.js';
 import type { ReplySink } from '../peers/pending-replies.js';
+import { CLOCK_BOUND_MS } from '../../core/defaults.js';
+import type { Clock } from '../../ports/clock.js';
+import { KeyOrderCache } from './key-order-cache.js';
+import { RowCache } from './row-cache.js';
+import type { Log } from '../../ports/log.js';
+import type { OwnerWriteCodec, RecordCodec } from '../../ports/codecs.js';
+import type { Random } from '../../ports/random.js';
+
+interface ReplicaOptions {
+  readonly self: ProcessId;
+  readonly clock: Clock;
+  readonly store: LoggedStore;
+  readonly log: Log;
+  readonly random: Random;
+  readonly cacheBytesMax: number;
+  /** How many created keys the replica remembers for scans. Only tests set it. */
+  readonly createdKeysMax?: number | undefined;
+  readonly ownerWriteCodec: OwnerWriteCodec;
+  readonly recordCodec: RecordCodec;
+  /**
+   * The highest ballot of any purged tombstone. Keys without a record reject older ballots, so a delayed write cannot
+   * resurrect a deleted key.
+   */
+  readonly floor: Ballot;
+  /** Returns a metadata entry to piggyback on the next commit. */
+  readonly piggyback: () => MetadataChange | undefined;
+  /** Without it, the disk is never full. */
+  readonly space?: Pick<SpacePolicy, 'mayAccept' | 'mayPromise'> | undefined;
+  readonly onFatal: (error: Error) => void;
+}
+
+/** The memory for the key order of scanned ranges, relative to the record cache. It is part of the JavaScript heap. */
+const KEY_ORDER_SHARE = 1 / 8;
+const KEY_ORDER_BYTES_MAX = 256 * 1024 * 1024;
+/** Decoded rows are objects that the garbage collector must trace, so their cache stays small. */
+const ROW_CACHE_SHARE = 1 / 8;
+const ROW_CACHE_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Creates the caches that serve repeated scans, in proportion to the record cache. */
+function scanCaches(cacheBytesMax: number): { readonly order: KeyOrderCache; readonly rows: RowCache } {
+  return {
+    order: new KeyOrderCache(Math.min(cacheBytesMax * KEY_ORDER_SHARE, KEY_ORDER_BYTES_MAX)),
+    rows: new RowCache(Math.min(cacheBytesMax * ROW_CACHE_SHARE, ROW_CACHE_BYTES_MAX)),
+  };
+}
+
+/**
+ * Supplies the current time and minimum ballot to the Paxos acceptor rules. It uses getters, so the clock is read only
+ * if a rule needs it.
+ */
+class AcceptorContext implements ReplicaContext {
+  readonly clockBound = CLOCK_BOUND_MS * 1_000;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly floorNow: () => Ballot,
+  ) {}
+
+  get now(): Micros {
+    return this.clock.physicalMicros();
+  }
+
+  get floor(): Ballot {
+    return this.floorNow();
+  }
+}
 
 export class Replica {
   readonly #options: ReplicaOptions;

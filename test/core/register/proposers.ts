@@ -1,10 +1,8 @@
 import { NO_BALLOT, type Ballot, type ProcessId } from '../../../src/core/register/ballot.js';
 import { applyOperations } from '../../../src/core/register/mutation.js';
 import type { Operation } from '../../../src/core/register/operation.js';
-import type { Promised } from '../../../src/core/register/peer-message.js';
-import { Proposer } from '../../../src/core/register/proposer.js';
-import type { ProposerOptions, Step } from '../../../src/core/register/proposer-step.js';
-import type { ReplyOrSilence } from '../../../src/core/register/peer-message.js';
+import type { Promised, ReplyOrSilence } from '../../../src/core/register/peer-message.js';
+import { Proposer, type ProposerOptions, type Step } from '../../../src/core/register/proposer.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { State } from '../../../src/core/register/state.js';
 import { ballotAt, putOperation } from './operations.js';
