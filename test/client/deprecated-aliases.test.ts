@@ -48,8 +48,8 @@ test('tapped reports the read and the write of an update', async (t) => {
       calls.push(`read ${key}`);
       return waiter;
     },
-    write: (key, _write, waiter) => {
-      calls.push(`write ${key}`);
+    write: (key, { form, name }, waiter) => {
+      calls.push(`write ${key} ${form} ${name}`);
       return waiter;
     },
   });
@@ -57,7 +57,7 @@ test('tapped reports the read and the write of an update', async (t) => {
     here,
     tapped.update('k', () => 1),
   );
-  t.deepEqual(calls, ['read k', 'write k']);
+  t.deepEqual(calls, ['read k', 'write k consensus null']);
 });
 
 test('followKeys reports changed keys until it is stopped', async (t) => {
