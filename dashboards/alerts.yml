@@ -8,8 +8,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} does not reach a majority of the nodes.'
-          description: Under PC it refuses requests; under PA it serves alone, and receipts say degraded.
+          summary: '{{ $labels.instance }} is not ready: it is recovering, or does not reach a majority of the nodes.'
+          description: Its /readyz gives the reason. Without a majority, it refuses requests under PC and degrades them under PA.
 
       - alert: FulcrumLinkDown
         expr: fulcrum_peer_reachable == 0
@@ -191,4 +191,4 @@ groups:
           severity: warning
         annotations:
           summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
-          description: Connections fail after that. Run `fulcrum certs renew`; nodes reload certificates automatically.
+          description: Connections fail after that. Run `fulcrum certs renew`; nodes reload certificates automatically. An expiring authority must be replaced.
