@@ -5,7 +5,6 @@ import { State, type StateFields } from './state.js';
 import { OpWindow, type WindowEntry } from './op-window.js';
 import { sameVersion, versionOf, type Version } from './version.js';
 import { addTo, isAddition, type CounterFailure, type CounterResult, type Increment } from './counter.js';
-import { counterEntry, recordedCounter } from './counter-entry.js';
 import {
   INTENT_LIFETIME_MS,
   sameAttempt,
@@ -159,7 +158,7 @@ function outcomeWithoutChange(draft: Draft, op: Operation, now: Micros): Outcome
 function recordedOutcome(draft: Draft, op: Operation): Outcome | undefined {
   const entry = draft.window.find(op.id);
   if (entry !== undefined)
-    return replayOf(op, entry, op.mutation.kind === 'put' ? undefined : recordedCounter(draft.window, entry));
+    return replayOf(op, entry, op.mutation.kind === 'put' ? undefined : draft.window.counterOf(entry));
   return op.id.time <= draft.windowFloor ? outcomeBeforeWindow(draft, op) : undefined;
 }
 
@@ -329,11 +328,9 @@ function applyIncrement(
     afterLww,
     version: draft.version,
   };
-  // An increment takes two entries, so the limit doubles. The first append leaves space for the second.
-  const first = draft.window.append(entry, 2 * context.windowSize - 1, context.now - context.lifetime);
-  const second = first.window.append(counterEntry(entry, counter), 2 * context.windowSize, 0);
-  draft.window = second.window;
-  draft.windowFloor = Math.max(first.forgotten, second.forgotten, draft.windowFloor);
+  const appended = draft.window.appendIncrement(entry, counter, context.windowSize, context.now - context.lifetime);
+  draft.window = appended.window;
+  draft.windowFloor = Math.max(draft.windowFloor, appended.forgotten);
   return {
     kind: applied ? 'applied' : 'mismatch',
     counter,

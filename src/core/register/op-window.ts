@@ -12,8 +12,16 @@
  *   entry: opTime 8 | fingerprint 4 | flags 1 | process index 1 | origin index 1 | sub 4 | index 2
  *
  * The empty window is zero bytes long.
+ *
+ * The result of an increment is stored in a second entry, directly after the increment's own and with the same opTime
+ * and version (rule 26). An older release takes it for a failed operation of an unknown process, and keeps it like any
+ * other. A result entry has no flags, and uses two fields differently:
+ *
+ *   incarnation: marker 4 | tag 1 | high bits of the magnitude 3
+ *   fingerprint: low 32 bits of the magnitude
  */
 import type { Ballot, Micros } from './ballot.js';
+import { COUNTER_FAILURES, type CounterResult } from './counter.js';
 import {
   INCARNATION_BYTES,
   incarnationAt,
@@ -49,7 +57,7 @@ export interface WindowEntry {
 interface Appended {
   readonly window: OpWindow;
   /** The largest opTime among the evicted entries; 0 if none was evicted. */
-  readonly forgotten: Micros;
+  forgotten: Micros;
 }
 
 const HEAD_BYTES = 2;
@@ -68,6 +76,13 @@ const APPLIED = 1;
 const EXISTED = 2;
 const AFTER_LWW = 4;
 const KNOWN_FLAGS = APPLIED | EXISTED | AFTER_LWW;
+
+const RESULT_MARKER = 0xffff_ffff;
+const RESULT_MARKER_BYTES = 4;
+const RESULT_TAGS = ['positive', 'negative', ...COUNTER_FAILURES] as const;
+const LOW_RANGE = 2 ** 32;
+const HIGH_RANGE = 2 ** 24;
+const SMALL_POSITIVE_RESULT = resultIncarnation(0);
 
 /**
  * The maximum entries in a deduplication window. Entries refer to lookup tables by one-byte indexes, which limits their
@@ -90,20 +105,22 @@ export class OpWindow {
   /** @param bytes - a valid encoded window, which must not be modified afterwards */
   constructor(readonly bytes: Uint8Array) {}
 
+  /** The number of stored entries. An increment has two. */
   get size(): number {
     return (this.bytes.length - firstEntry(this.bytes)) / ENTRY_BYTES;
   }
 
   /** Returns the operation's recorded outcome, or undefined if it was never recorded or has been evicted. */
   find({ time, incarnation }: Pick<Ballot, 'time' | 'incarnation'>): WindowEntry | undefined {
+    const at = offsetOf(this.bytes, time, incarnation);
+    return at < 0 ? undefined : entryAt(this.bytes, at);
+  }
+
+  /** Returns the result that was recorded with an operation of this window, or undefined if it is not an increment. */
+  counterOf({ opTime, opIncarnation }: WindowEntry): CounterResult | undefined {
     const { bytes } = this;
-    const lastByte = time & 0xff;
-    for (let at = bytes.length - ENTRY_BYTES, first = firstEntry(bytes); at >= first; at -= ENTRY_BYTES) {
-      if (bytes[at + TIME_BYTES - 1] !== lastByte || readUint64(bytes, at) !== time) continue;
-      if (isIncarnationAt(bytes, processAt(bytes[at + PROCESS_AT]!), packedIncarnation(incarnation)))
-        return entryAt(bytes, at);
-    }
-    return undefined;
+    const next = offsetOf(bytes, opTime, opIncarnation) + ENTRY_BYTES;
+    return next < bytes.length && readUint64(bytes, next) === opTime ? resultAt(bytes, next) : undefined;
   }
 
   /** Whether any recorded operation created or observed this version. */
@@ -126,9 +143,19 @@ export class OpWindow {
     return latest;
   }
 
+  /** Returns the recorded operations, in the order in which they were added. */
   entries(): WindowEntry[] {
+    const { bytes } = this;
+    const entries: WindowEntry[] = [];
+    for (let at = firstEntry(bytes); at < bytes.length; at += ENTRY_BYTES)
+      if (resultAt(bytes, at) === undefined) entries.push(entryAt(bytes, at));
+    return entries;
+  }
+
+  /** Returns every version that the window records, including that of a result whose increment was evicted. */
+  versions(): Version[] {
     const { bytes, size } = this;
-    return Array.from({ length: size }, (_, i) => entryAt(bytes, firstEntry(bytes) + i * ENTRY_BYTES));
+    return Array.from({ length: size }, (_, i) => versionAt(bytes, firstEntry(bytes) + i * ENTRY_BYTES));
   }
 
   /**
@@ -151,6 +178,15 @@ export class OpWindow {
     for (; count > 0 && count >= Math.min(limit, WINDOW_ENTRIES_MAX); count -= 1)
       forgotten = Math.max(forgotten, dropOldest(count));
     return { window: new OpWindow(windowOf(bytes, count, entry)), forgotten };
+  }
+
+  /** Like {@link append}, but also records the increment's result. The window has space for `limit` increments. */
+  appendIncrement(entry: WindowEntry, result: CounterResult, limit: number, expired: Micros): Appended {
+    // The first append leaves space for the second.
+    const first = this.append(entry, 2 * limit - 1, expired);
+    const second = first.window.append(resultEntry(entry, result), 2 * limit, 0);
+    second.forgotten = Math.max(first.forgotten, second.forgotten);
+    return second;
   }
 }
 
@@ -282,6 +318,48 @@ function entryAt(bytes: Uint8Array, at: number): WindowEntry {
     afterLww: (flags & AFTER_LWW) !== 0,
     version: versionAt(bytes, at),
   };
+}
+
+/** Returns the offset of an operation's entry, or -1 if it has none. */
+function offsetOf(bytes: Uint8Array, time: Micros, incarnation: string): number {
+  const lastByte = time & 0xff;
+  for (let at = bytes.length - ENTRY_BYTES, first = firstEntry(bytes); at >= first; at -= ENTRY_BYTES) {
+    if (bytes[at + TIME_BYTES - 1] !== lastByte || readUint64(bytes, at) !== time) continue;
+    if (isIncarnationAt(bytes, processAt(bytes[at + PROCESS_AT]!), packedIncarnation(incarnation))) return at;
+  }
+  return -1;
+}
+
+/** Encodes the result of an increment in the fields of an entry. */
+function resultEntry({ opTime, version }: WindowEntry, result: CounterResult): WindowEntry {
+  const magnitude = typeof result === 'number' ? Math.abs(result) : 0;
+  const tag = typeof result === 'number' ? (result < 0 ? 'negative' : 'positive') : result;
+  const high = RESULT_TAGS.indexOf(tag) * HIGH_RANGE + Math.floor(magnitude / LOW_RANGE);
+  const opIncarnation = high === 0 ? SMALL_POSITIVE_RESULT : resultIncarnation(high);
+  return {
+    opTime,
+    opIncarnation,
+    fingerprint: magnitude % LOW_RANGE,
+    applied: false,
+    existed: false,
+    afterLww: false,
+    version,
+  };
+}
+
+function resultIncarnation(high: number): string {
+  return RESULT_MARKER.toString(16) + high.toString(16).padStart(8, '0');
+}
+
+/** Decodes the result of an increment. Returns undefined if the entry at `at` is an operation. */
+function resultAt(bytes: Uint8Array, at: number): CounterResult | undefined {
+  const process = processAt(bytes[at + PROCESS_AT]!);
+  if (bytes[at + FLAGS_AT] !== 0 || readUint32(bytes, process) !== RESULT_MARKER) return undefined;
+  const high = readUint32(bytes, process + RESULT_MARKER_BYTES);
+  const tag = RESULT_TAGS[Math.floor(high / HIGH_RANGE)];
+  const magnitude = (high % HIGH_RANGE) * LOW_RANGE + readUint32(bytes, at + FINGERPRINT_AT);
+  if (tag === 'positive') return magnitude;
+  return tag === 'negative' ? -magnitude : tag;
 }
 
 function versionAt(bytes: Uint8Array, at: number): Version {

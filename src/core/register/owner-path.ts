@@ -116,7 +116,7 @@ export function applyOwnerWrite(
  * operation window (rule 6f). False means unknown.
  */
 export function includesOwnerWrite(state: State, version: Version): boolean {
-  return buildsOn(state.version, version) || state.window.entries().some((entry) => buildsOn(entry.version, version));
+  return buildsOn(state.version, version) || state.window.versions().some((recorded) => buildsOn(recorded, version));
 }
 
 /** Returns the successor of the accepted ballot, or undefined if a higher ballot was promised. */

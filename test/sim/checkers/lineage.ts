@@ -199,7 +199,7 @@ export class Lineage {
     // Operations in one consensus round apply in order (docs/protocol.md rule 13), so each is an ancestor of the next,
     // even if it has already left the key's list of recent operations.
     const together = Array.from({ length: state.version.index }, (_, index) => ({ ...state.version, index }));
-    for (const version of [...together, state.version, ...entries.map((entry) => entry.version), ...elsewhere]) {
+    for (const version of [...together, state.version, ...state.window.versions(), ...elsewhere]) {
       const made = versionName(key, version);
       for (const earlier of this.#known.get(made) ?? []) known.add(earlier);
       known.add(made);

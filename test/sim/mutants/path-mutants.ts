@@ -33,8 +33,8 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'an increment replayed with the latest result',
     file: 'core/register/mutation',
-    find: 'recordedCounter(draft.window, entry)',
-    by: 'recordedCounter(draft.window, draft.window.entries().at(-2) ?? entry)',
+    find: 'draft.window.counterOf(entry)',
+    by: 'draft.window.counterOf(draft.window.entries().at(-1) ?? entry)',
   },
   {
     name: 'an increment missing from the log',
