@@ -21,8 +21,10 @@ export interface RecordedOutcome {
   readonly applied: boolean;
   /** Whether the key had a value before the write; null if unknown. */
   readonly existed: boolean | null;
-  /** The result of an increment, or the index of the item whose check failed a transaction. */
+  /** The result of an increment. */
   readonly counter?: CounterResult | undefined;
+  /** The index of the item whose check or increment failed a transaction. */
+  readonly failedItem?: number | undefined;
   /** Set if the transaction's item failed because its increment was refused. */
   readonly incrementFailure?: CounterFailure | undefined;
   readonly version: Version;
@@ -45,6 +47,9 @@ export interface IdempotencyRecord {
   readonly attempts?: readonly string[] | undefined;
   readonly outcome: RecordedOutcome | null;
 }
+
+/** The `key` of a transaction's record. No key is empty, so a single-key write that finds it fails with OP_MISMATCH. */
+export const TRANSACTION_TARGET = '';
 
 /** The id of the attempt that created a record. */
 export const CREATOR_ATTEMPT = '';
@@ -106,11 +111,21 @@ function utf8Of(text: string): Uint8Array {
 
 /** Serializes an idempotency record. JSON is used because records are few and should be readable in exports. */
 export function formatIdempotencyRecord(claim: IdempotencyRecord): string {
-  return JSON.stringify(claim);
+  if (claim.outcome?.failedItem === undefined) return JSON.stringify(claim);
+  // The stored format has no `failedItem`. A transaction uses `counter` for it.
+  const { failedItem, incrementFailure, ...outcome } = claim.outcome;
+  return JSON.stringify({ ...claim, outcome: { ...outcome, counter: failedItem, incrementFailure } });
 }
 
 /** Returns undefined if the text is not a valid idempotency record. */
 export function parseIdempotencyRecord(text: string): IdempotencyRecord | undefined {
+  const stored = parseStoredRecord(text);
+  if (stored?.key !== TRANSACTION_TARGET || stored.outcome === null) return stored;
+  const { counter, ...outcome } = stored.outcome;
+  return typeof counter === 'number' ? { ...stored, outcome: { ...outcome, failedItem: counter } } : stored;
+}
+
+function parseStoredRecord(text: string): IdempotencyRecord | undefined {
   let claim: Partial<IdempotencyRecord> | null;
   try {
     claim = JSON.parse(text) as Partial<IdempotencyRecord> | null;

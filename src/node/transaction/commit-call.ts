@@ -5,6 +5,7 @@ import {
   encodeIdempotencyRecord,
   idempotencyRecordKey,
   idempotencyRecordPut,
+  TRANSACTION_TARGET,
   type IdempotencyRecord,
   type RecordedOutcome,
 } from '../../core/idempotency/idempotency-record.js';
@@ -58,7 +59,7 @@ export class CommitCall extends Attempts {
     if (item < 0) return this.#replayRecord();
     const { existed, version, counter } = found;
     const incrementFailure = typeof counter === 'string' ? counter : undefined;
-    this.#recordFailure({ ...NOT_APPLIED, existed, version, counter: item, incrementFailure }, [found]);
+    this.#recordFailure({ ...NOT_APPLIED, existed, version, failedItem: item, incrementFailure }, [found]);
   }
 
   protected onDecided(reply: MutateReply | (ErrorReply & refusals.Found), locks: Steps): void {
@@ -127,7 +128,8 @@ export class CommitCall extends Attempts {
       if (reply.value === null) return this.start();
       const record = decodeIdempotencyRecord(reply.value);
       const isSame = this.#transaction.action === 'resolve' || record?.fingerprint === operation.fingerprint;
-      if (record?.key !== '' || record.outcome === null || !isSame) return this.fail(refusals.opMismatch());
+      if (record?.key !== TRANSACTION_TARGET || record.outcome === null || !isSame)
+        return this.fail(refusals.opMismatch());
       if (areOfDifferentUsers(record.operation, operation.id)) return this.fail(refusals.opMismatch());
       const isOwn = this.#isRetriedByCaller && isSameOperation(record.operation, operation.id);
       this.#answer(record.outcome, { ...reply.receipt, guarantee: record.outcome.guarantee }, [], !isOwn);
@@ -137,7 +139,7 @@ export class CommitCall extends Attempts {
   #answer(outcome: RecordedOutcome, last: ReceiptShape, earlier: Steps, replayed: boolean): void {
     const { context } = this.deps;
     const { pending } = this;
-    const { applied, version, existed, accepted, counter, incrementFailure } = outcome;
+    const { applied, version, existed, accepted, failedItem, incrementFailure } = outcome;
     const receipt = transactionReceipt(context, pending, { operation: 'put', last, earlier, replayed });
     const micros = serverMicros(context.clock, pending.startedMs);
     if (applied) {
@@ -146,8 +148,7 @@ export class CommitCall extends Attempts {
       return pending.answer(last.replayed && !this.#isDecidedByRecord ? reply : withSums(reply, earlier));
     }
     const found = { version, existed: existed === true, accepted, receipt, serverMicros: micros };
-    const item = typeof counter === 'number' ? counter : undefined;
-    pending.answer(checkFailed(this.#transaction, item, found, incrementFailure));
+    pending.answer(checkFailed(this.#transaction, failedItem, found, incrementFailure));
   }
 }
 
@@ -174,7 +175,6 @@ function lockWriteOf(write: ItemWrite, expiresAt: number): LockWrite {
   return { value: write.value, encoding: write.encoding, expiresAt };
 }
 
-/** The empty target key makes a single-key write with the same idempotency key fail with OP_MISMATCH. */
 function recordOf({ id, fingerprint }: Operation, outcome: RecordedOutcome): IdempotencyRecord {
-  return { key: '', fingerprint, operation: id, shared: true, outcome };
+  return { key: TRANSACTION_TARGET, fingerprint, operation: id, shared: true, outcome };
 }
