@@ -6,9 +6,9 @@ import { FulcrumError } from '../../src/core/errors.js';
 import { isAddition } from '../../src/core/register/counter.js';
 import { KEEP_EXPIRY } from '../../src/core/register/operation.js';
 import { formatVersion } from '../../src/core/register/version.js';
-import type { MutateReply, PageReply, Reply } from '../../src/core/requests/request.js';
+import type { MutateReply, Reply, SnapshotReply } from '../../src/core/requests/request.js';
 import { formatTransactionHandle } from '../../src/core/transaction/transaction-handle.js';
-import { snapshotIn, sumsByKey } from '../../src/core/transaction/transaction-replies.js';
+import { sumsByKey } from '../../src/core/transaction/transaction-replies.js';
 import type { TransactionItem } from '../../src/core/register/transaction.js';
 import { labelOf, withoutVersion, type HistoryWriter } from '../history-writer.js';
 import type { HistoryItem, HistoryReceipt } from '../history.js';
@@ -53,7 +53,7 @@ function beginCommit(writer: HistoryWriter, { transaction, idempotencyKey }: Tra
 function beginSnapshot(writer: HistoryWriter, { transaction }: TransactionRequest): TransactionWaiter {
   const begun = writer.begin('', 'snapshot', { items: transaction.items.map(itemOf) });
   const resolve = (reply: Reply): void => {
-    const snapshot = snapshotIn(reply as PageReply);
+    const snapshot = reply as SnapshotReply;
     const items: HistoryItem[] = [];
     for (const { key } of transaction.items) {
       const found = snapshot.values.get(key);

@@ -43,7 +43,8 @@ export class ReplyQueue {
    * Queues a reply. A read result over the memory budget is replaced by OVERLOADED, because reads are safe to retry.
    */
   add(id: number, given: Reply): void {
-    const isRead = given.kind === 'value' || given.kind === 'keys' || given.kind === 'page';
+    const isRead =
+      given.kind === 'value' || given.kind === 'keys' || given.kind === 'page' || given.kind === 'snapshot';
     const shouldDrop = isRead && !this.#deps.unread.hasCapacityFor(this.call.remote);
     const reply: Reply = shouldDrop ? { kind: 'error', error: REPLY_DROPPED } : given;
     this.#waiting.push({ id, reply });

@@ -7,6 +7,7 @@ import {
   isRangeRequest,
   type ListReply,
   type PageReply,
+  type SnapshotReply,
   type Reply,
   type Request,
 } from '../../core/requests/request.js';
@@ -60,6 +61,8 @@ export function replyBytes(reply: Reply): number {
       return ITEM_BYTES + listBytes(reply);
     case 'page':
       return ITEM_BYTES + pageBytes(reply);
+    case 'snapshot':
+      return ITEM_BYTES + snapshotBytes(reply);
     case 'error':
       return ITEM_BYTES + reply.error.message.length * UNIT_BYTES;
   }
@@ -73,6 +76,12 @@ function listBytes({ keys, deleted }: ListReply): number {
 function pageBytes({ keys, items }: PageReply): number {
   const keyBytes = keys.reduce((sum, key) => sum + key.length * UNIT_BYTES, 0);
   return items.reduce((sum, { value }) => sum + ITEM_BYTES + value!.length, keyBytes);
+}
+
+function snapshotBytes({ values }: SnapshotReply): number {
+  let bytes = ITEM_BYTES;
+  for (const [key, { value }] of values) bytes += key.length * UNIT_BYTES + ITEM_BYTES + value!.length;
+  return bytes;
 }
 
 export function peerReplyBytes(reply: PeerReply): number {

@@ -10,7 +10,15 @@ import { majority, requiredReplicas, type Level } from '../../core/level.js';
 import { makeOperation, readsState, type Operation } from '../../core/register/operation.js';
 import { formatHandle } from '../../core/register/operation-id.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
-import type { MutateReply, PageReply, Reply, Request, ScanRequest, ValueReply } from '../../core/requests/request.js';
+import {
+  readsIn,
+  type MutateReply,
+  type PageReply,
+  type Reply,
+  type Request,
+  type ScanRequest,
+  type ValueReply,
+} from '../../core/requests/request.js';
 import type { Version } from '../../core/register/version.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { Call, type AttemptChannel, type CallClass, type PageUsage } from '../call.js';
@@ -299,8 +307,9 @@ function newestTime({ version, accepted }: ValueReply | MutateReply): Micros {
   return Math.max(version.time, accepted.time);
 }
 
-/** Returns the newest timestamp in a page or in the reply to a write. */
+/** Returns the newest timestamp in a page, a snapshot or the reply to a write. */
 export function newestTimeOf(reply: Reply): Micros {
   if (reply.kind === 'mutated') return newestTime(reply);
-  return reply.kind === 'page' ? reply.items.reduce((time, item) => Math.max(time, newestTime(item)), 0) : 0;
+  if (reply.kind !== 'page' && reply.kind !== 'snapshot') return 0;
+  return readsIn(reply).reduce((time, item) => Math.max(time, newestTime(item)), 0);
 }

@@ -5,11 +5,11 @@ import { checkOptions } from '../../core/options/option-names.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import { isHandle } from '../../core/register/operation-id.js';
 import { formatVersion, NO_VERSION } from '../../core/register/version.js';
-import type { MutateReply, PageReply, Reply, ValueReply } from '../../core/requests/request.js';
+import type { MutateReply, Reply, SnapshotReply, ValueReply } from '../../core/requests/request.js';
 import { SlotChoice } from '../../core/transaction/slot-choice.js';
 import { parseTransactionHandle } from '../../core/transaction/transaction-handle.js';
 import { transactionProblem } from '../../core/requests/transaction-limits.js';
-import { snapshotIn, sumsByKey } from '../../core/transaction/transaction-replies.js';
+import { sumsByKey } from '../../core/transaction/transaction-replies.js';
 import { transactionOf, type TransactionAction, type TransactionItem } from '../../core/register/transaction.js';
 import type { Random } from '../../ports/random.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
@@ -81,10 +81,9 @@ export class RequestSender {
     for (const key of asked) checkKey(key);
     if (asked.length === 0) return [];
     const items = [...new Set(asked)].map((key) => ({ key, expect: null, write: null }));
-    const { values, ...timing } = snapshotIn(
-      (await this.#send(this.#requestOf('snapshot', items), options)) as PageReply,
-    );
-    const absent: ValueReply = { ...ABSENT, ...timing };
+    const reply = await this.#send(this.#requestOf('snapshot', items), options);
+    const { values, receipt, serverMicros } = reply as SnapshotReply;
+    const absent: ValueReply = { ...ABSENT, receipt, serverMicros };
     return asked.map((key) => {
       const result = toGetResult(key, values.get(key) ?? absent, this.deps.codec);
       if (result instanceof Error) throw result;

@@ -89,7 +89,7 @@ export class SlotCall extends Call {
   }
 
   answer(reply: Reply): boolean {
-    if (reply.kind !== (this.operation === 'snapshot' ? 'page' : 'mutated')) return false;
+    if (reply.kind !== (this.operation === 'snapshot' ? 'snapshot' : 'mutated')) return false;
     this.waiter.resolve(reply);
     return true;
   }

@@ -45,9 +45,8 @@ export class TrafficCounter {
   }
 }
 
-/** A failed condition has a receipt too. The only page that is counted here is a snapshot, whose first item has it. */
+/** A failed condition has a receipt too. */
 function receiptOf(reply: Reply): ReceiptShape | undefined {
-  if (reply.kind === 'page') return reply.items[0]?.receipt;
   return 'receipt' in reply ? reply.receipt : undefined;
 }
 

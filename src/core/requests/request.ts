@@ -130,7 +130,7 @@ export function sizeOf(request: GetRequest | MutateRequest): number {
   return request.key.length + payloadBytes(request.operation.mutation);
 }
 
-export type Reply = ValueReply | MutateReply | ListReply | PageReply | ErrorReply;
+export type Reply = ValueReply | MutateReply | ListReply | PageReply | SnapshotReply | ErrorReply;
 
 export interface ValueReply {
   readonly kind: 'value';
@@ -195,6 +195,20 @@ export interface PageReply {
 
 export const NO_PAGE: PageReply = { kind: 'page', keys: [], items: [], through: null, missing: [] };
 
+/** The values of several keys at one instant (docs/protocol.md rule T11). */
+export interface SnapshotReply {
+  readonly kind: 'snapshot';
+  /** The keys that have a value. Each has the snapshot's `receipt` and `serverMicros`. */
+  readonly values: ReadonlyMap<string, ValueReply>;
+  readonly receipt: ReceiptShape;
+  readonly serverMicros: number;
+}
+
+/** Returns the reads that a page or a snapshot contains. Each has a value. */
+export function readsIn(reply: PageReply | SnapshotReply): readonly ValueReply[] {
+  return reply.kind === 'page' ? reply.items : [...reply.values.values()];
+}
+
 export interface ErrorReply {
   readonly kind: 'error';
   readonly error: ErrorDetails;
@@ -225,7 +239,8 @@ export interface ErrorReply {
 /** Whether the reply is large enough to delay others, so that it travels on a connection's second stream. */
 export function isLargeReply(reply: Reply): boolean {
   if (reply.kind === 'value') return reply.value !== null && reply.value.length > LARGE_VALUE_BYTES;
-  return reply.kind === 'page' && reply.items.reduce((sum, { value }) => sum + value!.length, 0) > LARGE_VALUE_BYTES;
+  if (reply.kind !== 'page' && reply.kind !== 'snapshot') return false;
+  return readsIn(reply).reduce((sum, { value }) => sum + value!.length, 0) > LARGE_VALUE_BYTES;
 }
 
 /** Returns an error message if the request's key, value or range is invalid. */

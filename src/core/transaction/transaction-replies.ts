@@ -1,10 +1,7 @@
-/** The replies to transactions and to their steps. They reuse the reply kinds of single keys and scans. */
-import type { ReceiptShape } from '../receipt.js';
+/** The replies to transactions and to their steps. */
 import { counterError, type Found } from '../requests/refusals.js';
-import { NO_BALLOT } from '../register/ballot.js';
 import { isAddition, type CounterFailure } from '../register/counter.js';
-import { NO_VERSION } from '../register/version.js';
-import type { ErrorReply, MutateReply, PageReply, Reply, ValueReply } from '../requests/request.js';
+import type { ErrorReply, MutateReply, Reply, SnapshotReply, ValueReply } from '../requests/request.js';
 import type { Transaction } from '../register/transaction.js';
 
 /** Answers a lock that does not wait for another attempt's intent, and a tentative put whose condition failed. */
@@ -72,26 +69,9 @@ export function failedKeyOf({ items }: Transaction, { failedItem }: ErrorReply):
   return failedItem === undefined ? undefined : items[failedItem]?.key;
 }
 
-interface SnapshotReply {
-  /** The keys that have a value. */
-  readonly values: ReadonlyMap<string, ValueReply>;
-  readonly receipt: ReceiptShape;
-  readonly serverMicros: number;
-}
-
-/** Encodes a snapshot as a page. An empty first item carries the receipt, because no key may have a value. */
-export function snapshotPage({ values, receipt, serverMicros }: SnapshotReply): PageReply {
-  const empty = { value: new Uint8Array(0), encoding: 'bytes', version: NO_VERSION, accepted: NO_BALLOT } as const;
-  const items = [empty, ...values.values()].map((item): ValueReply => ({
-    ...item,
-    kind: 'value',
-    receipt,
-    serverMicros,
-  }));
-  return { kind: 'page', keys: ['', ...values.keys()], items, through: null, missing: [] };
-}
-
-export function snapshotIn({ keys, items }: PageReply): SnapshotReply {
-  const { receipt, serverMicros } = items[0]!;
-  return { values: new Map(keys.slice(1).map((key, at) => [key, items[at + 1]!])), receipt, serverMicros };
+/** Builds the reply to a snapshot. The snapshot's receipt and duration replace those of the single reads. */
+export function snapshotReply({ values: reads, receipt, serverMicros }: Omit<SnapshotReply, 'kind'>): SnapshotReply {
+  const values = new Map<string, ValueReply>();
+  for (const [key, read] of reads) values.set(key, { ...read, receipt, serverMicros });
+  return { kind: 'snapshot', values, receipt, serverMicros };
 }

@@ -5,7 +5,7 @@ import * as refusals from '../../core/requests/refusals.js';
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, ValueReply } from '../../core/requests/request.js';
 import { valuesProblem } from '../../core/requests/transaction-limits.js';
-import { snapshotPage } from '../../core/transaction/transaction-replies.js';
+import { snapshotReply } from '../../core/transaction/transaction-replies.js';
 import type { Transaction } from '../../core/register/transaction.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import { serverMicros } from '../requests/coordinator-context.js';
@@ -96,7 +96,7 @@ export class SnapshotCall extends Attempts {
     const { pending } = this;
     const values = new Map([...this.#reads].filter(([, { value }]) => value !== null));
     const receipt = transactionReceipt(context, pending, { operation: 'get', last, earlier, replayed: false });
-    pending.answer(snapshotPage({ values, receipt, serverMicros: serverMicros(context.clock, pending.startedMs) }));
+    pending.answer(snapshotReply({ values, receipt, serverMicros: serverMicros(context.clock, pending.startedMs) }));
   }
 }
 

@@ -9,7 +9,7 @@ import { makeOperation } from '../../../src/core/register/operation.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import type { ValueReply } from '../../../src/core/requests/request.js';
-import { snapshotPage } from '../../../src/core/transaction/transaction-replies.js';
+import { snapshotReply } from '../../../src/core/transaction/transaction-replies.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { UnaryClient } from '../../integration/calls/unary-client.js';
 import { createRegistry, hash, known } from '../../node/users/user-registry-fixture.js';
@@ -107,7 +107,7 @@ test('the values of a reply share one budget: a Scan ends its page, and a Snapsh
 
   const timing = { receipt: RECEIPT, serverMicros: 1 };
   const read: ValueReply = { kind: 'value', ...stored, ...timing };
-  kv.override = snapshotPage({ values: new Map(['a', 'b'].map((key) => [key, read])), ...timing });
+  kv.override = snapshotReply({ values: new Map(['a', 'b'].map((key) => [key, read])), ...timing });
   await client.call('Snapshot', { keys: ['b'], acceptEncoding: 'JSON' });
   await t.throwsAsync(client.call('Snapshot', { keys: ['a', 'b'], acceptEncoding: 'JSON' }), {
     code: status.INVALID_ARGUMENT,

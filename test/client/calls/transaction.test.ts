@@ -2,7 +2,7 @@ import test from 'ava';
 import type { MutateRequest } from '../../../src/core/requests/request.js';
 import { outcomeUnknown } from '../../../src/core/requests/refusals.js';
 import { Ring } from '../../../src/core/placement/ring.js';
-import { snapshotPage } from '../../../src/core/transaction/transaction-replies.js';
+import { snapshotReply } from '../../../src/core/transaction/transaction-replies.js';
 import type { Transaction } from '../../../src/index.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { answersAfter, fails, goodReply, operationTimes, settled } from '../client-fixture.js';
@@ -157,7 +157,7 @@ test("a slow snapshot is sent once, to its slot's primary", async (t) => {
   const ring = new Ring({ nodes: here.cluster.nodes, replicas: 3 });
   for (const { node, request, pipe, sent } of here.cluster.received) {
     t.is(node, ring.replicasOf((request as MutateRequest).key)[0]!);
-    pipe.answer(sent, snapshotPage({ values: new Map(), receipt: RECEIPT, serverMicros: 1 }));
+    pipe.answer(sent, snapshotReply({ values: new Map(), receipt: RECEIPT, serverMicros: 1 }));
   }
   await snapshots;
 });

@@ -201,6 +201,7 @@ export class InvariantChecker implements Observer {
 
   #answered(node: string, request: Request, reply: Reply): void {
     if (reply.kind === 'page') return this.#answeredPage(node, reply);
+    if (reply.kind === 'snapshot') throw new Error(`${node} answered a ${request.kind} request with a snapshot`);
     if (reply.kind === 'keys' || isRangeRequest(request)) return;
     const coordinator = reply.receipt?.coordinator ?? node;
     const held = this.#diskOf(coordinator).synced(request.key)?.accepted ?? NO_BALLOT;

@@ -22,7 +22,7 @@ export interface Disks {
   holds(node: string, key: string, version: Version): boolean;
 }
 
-type Answer = Exclude<Reply, { kind: 'keys' | 'page' }>;
+type Answer = Exclude<Reply, { kind: 'keys' | 'page' | 'snapshot' }>;
 
 const HINTS_MAX = 10_000;
 

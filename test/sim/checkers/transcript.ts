@@ -122,6 +122,7 @@ export function describeReply(reply: Reply): string {
       return `${reply.error.code}${reply.error.definite ? '' : ' (unknown)'}`;
     case 'keys':
     case 'page':
+    case 'snapshot':
       return reply.kind;
   }
 }

@@ -6,7 +6,6 @@ import type { ReceiptShape } from '../../../src/core/receipt.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { Version } from '../../../src/core/register/version.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
-import { snapshotIn } from '../../../src/core/transaction/transaction-replies.js';
 import { NULL_OBSERVER, type Observer } from '../checkers/observer.js';
 
 /** A row of the console's table. */
@@ -99,7 +98,7 @@ export class Ledger {
       startMs: this.#arrivals.get(request)!,
       endMs: this.world.nowMs(),
       error: reply.kind === 'error' ? failureOf(reply.error.code) : undefined,
-      receipt: subject.row === 'snapshots' && reply.kind === 'page' ? snapshotIn(reply).receipt : receiptIn(reply),
+      receipt: receiptIn(reply),
       version: reply.kind === 'value' || reply.kind === 'mutated' ? versionName(reply.version) : undefined,
       network: this.world.network(),
     });

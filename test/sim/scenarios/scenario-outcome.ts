@@ -1,10 +1,9 @@
 /** Formats replies and records as they appear after `=>` in a scenario. */
 import { sameBallot } from '../../../src/core/register/ballot.js';
-import type { ListReply, PageReply, Reply, Request } from '../../../src/core/requests/request.js';
+import type { ListReply, MutateRequest, Reply, Request, SnapshotReply } from '../../../src/core/requests/request.js';
 import type { State } from '../../../src/core/register/state.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
-import { snapshotIn } from '../../../src/core/transaction/transaction-replies.js';
 import type { Transaction } from '../../../src/core/register/transaction.js';
 
 export function describeOutcome(reply: Reply, request?: Request): string {
@@ -19,14 +18,14 @@ export function describeOutcome(reply: Reply, request?: Request): string {
       return `${reply.error.code}${reply.error.definite ? '' : ' (unknown)'}`;
     case 'keys':
       return reply.keys.join(' ');
+    case 'snapshot':
+      return describeSnapshot(reply, (request as MutateRequest).operation.mutation as Transaction);
     case 'page':
-      if (request?.kind === 'mutate') return describeSnapshot(reply, request.operation.mutation as Transaction);
       return reply.items.map((item) => describeOutcome(item)).join(', ') || 'nothing';
   }
 }
 
-function describeSnapshot(page: PageReply, { items }: Transaction): string {
-  const { values, receipt } = snapshotIn(page);
+function describeSnapshot({ values, receipt }: SnapshotReply, { items }: Transaction): string {
   return `${items.map(({ key }) => text(values.get(key)?.value ?? null)).join(' ')} ${receipt.guarantee}`;
 }
 

@@ -5,7 +5,7 @@ import { decodeInteger } from '../../../src/core/register/stored-integer.js';
 import { LOOK_UP, makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
 import type { MutateRequest, Reply, Request, ValueReply } from '../../../src/core/requests/request.js';
 import { slotKey } from '../../../src/core/transaction/slot.js';
-import { failedKeyOf, isMismatch, snapshotIn, sumsByKey } from '../../../src/core/transaction/transaction-replies.js';
+import { failedKeyOf, isMismatch, sumsByKey } from '../../../src/core/transaction/transaction-replies.js';
 import { transactionOf, type TransactionItem } from '../../../src/core/register/transaction.js';
 import { text } from '../checkers/recorder.js';
 import { describeReply } from '../checkers/transcript.js';
@@ -102,7 +102,7 @@ export class TransactionWorkload {
       if (write.step.outcome === 'unknown') this.#await((done) => this.#resolve(write, done));
     const snapshot = (): boolean =>
       this.#await((done) => this.#read('final', this.#readRequest('snapshot', this.#keys, FINAL_TIMEOUT_MS), done))
-        ?.kind === 'page';
+        ?.kind === 'snapshot';
     if (![1, 2, 3].some(snapshot)) throw new Violation('a healed cluster answers', 'the final snapshot failed');
     for (const write of this.#writes.values()) if (write.unresolved === 0) this.#decide(write, 'notApplied');
     for (const name of this.#revealed) this.#decide(this.#writes.get(name)!, 'applied');
@@ -253,12 +253,12 @@ export class TransactionWorkload {
         for (const key of this.#keys.filter((one) => one <= (reply.through ?? 'u')))
           record([key], () => reply.items[reply.keys.indexOf(key)], isExact);
       } else if (
-        reply.kind === 'page' &&
+        reply.kind === 'snapshot' &&
         request.kind === 'mutate' &&
         request.operation.mutation.kind === 'transaction'
       ) {
         // These keys get no LWW writes, so a snapshot is exact under every policy.
-        const { values } = snapshotIn(reply);
+        const { values } = reply;
         record(
           request.operation.mutation.items.map(({ key }) => key),
           (key) => values.get(key),

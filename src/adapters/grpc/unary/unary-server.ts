@@ -6,7 +6,7 @@ import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { defaultLevel, formOf, type Policy } from '../../../core/policy.js';
 import {
   requestProblem,
-  type PageReply,
+  type SnapshotReply,
   type Reply,
   type Request,
   type ValueReply,
@@ -160,7 +160,7 @@ export class UnaryServer {
       ({ request, keys, asJson }, caller, answer) => {
         const done = (reply: Reply): void => {
           if (reply.kind === 'error') answer(statusOf(asReadError(reply), ''));
-          else answerWithPage(() => snapshotReplyMessage(reply as PageReply, keys, asJson), answer);
+          else answerWithPage(() => snapshotReplyMessage(reply as SnapshotReply, keys, asJson), answer);
         };
         this.#kv.execute(request, done, caller);
       },
@@ -291,6 +291,8 @@ function replyMessage(reply: Exclude<Reply, { kind: 'error' | 'page' }>, operati
       return mutateReplyMessage(reply, operationId);
     case 'keys':
       return listReplyMessage(reply);
+    case 'snapshot':
+      throw new Error('only a Snapshot call can be answered with a snapshot');
   }
 }
 

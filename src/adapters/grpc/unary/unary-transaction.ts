@@ -6,12 +6,12 @@ import { utf8Length } from '../../../core/limits/key-value-limits.js';
 import { isAddition, makeIncrement } from '../../../core/register/counter.js';
 import { makeOperation } from '../../../core/register/operation.js';
 import { formatVersion, NO_VERSION } from '../../../core/register/version.js';
-import type { ErrorReply, MutateReply, MutateRequest, PageReply, Reply } from '../../../core/requests/request.js';
+import type { ErrorReply, MutateReply, MutateRequest, Reply, SnapshotReply } from '../../../core/requests/request.js';
 import { itemUse, type KeyUse } from '../../../core/access/required-rights.js';
 import { slotKey, slotNumber } from '../../../core/transaction/slot.js';
 import { formatTransactionHandle, parseTransactionHandle } from '../../../core/transaction/transaction-handle.js';
 import { transactionProblem } from '../../../core/requests/transaction-limits.js';
-import { failedKeyOf, snapshotIn } from '../../../core/transaction/transaction-replies.js';
+import { failedKeyOf } from '../../../core/transaction/transaction-replies.js';
 import {
   TRANSACTION_KEYS_MAX,
   transactionOf,
@@ -114,15 +114,14 @@ export function asReadError(reply: ErrorReply): ErrorReply {
 
 /** Lists the keys in request order. Throws INVALID_ARGUMENT if the values cannot be sent as JSON. */
 export function snapshotReplyMessage(
-  page: PageReply,
+  snapshot: SnapshotReply,
   keys: readonly string[],
   asJson: boolean,
 ): { message: object; bytes: number } {
-  const { values, ...timing } = snapshotIn(page);
   const budget = new DecodeBudget(process);
   let bytes = 0;
   const items = keys.map((key) => {
-    const read = values.get(key);
+    const read = snapshot.values.get(key);
     if (read === undefined) return { key };
     const converts = asJson && read.encoding === 'msgpack';
     const value = converts ? jsonOf(key, read.value!, budget) : read.value!;
@@ -139,7 +138,7 @@ export function snapshotReplyMessage(
       expiresAtMs,
     };
   });
-  return { message: { items, receipt: receiptMessage({ ...timing, version: NO_VERSION }) }, bytes };
+  return { message: { items, receipt: receiptMessage({ ...snapshot, version: NO_VERSION }) }, bytes };
 }
 
 function jsonOf(key: string, stored: Uint8Array, budget: DecodeBudget): Uint8Array {

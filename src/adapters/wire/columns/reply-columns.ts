@@ -9,6 +9,7 @@ import {
   type MutateReply,
   type PageReply,
   type Reply,
+  type SnapshotReply,
   type ValueReply,
 } from '../../../core/requests/request.js';
 import { NO_VERSION, versionOf, type Version } from '../../../core/register/version.js';
@@ -29,7 +30,7 @@ import {
   writeIntegers,
   writeUints,
 } from './number-column.js';
-import { readPage, writePage } from './page-columns.js';
+import { readPage, snapshotAsPage, writePage } from './page-columns.js';
 import { readVersions, writeVersions } from './version-column.js';
 import { readCounters, readSums, writeCounters, writeSums } from './counter-column.js';
 import type { CounterResult } from '../../../core/register/counter.js';
@@ -143,6 +144,9 @@ function gather(reply: Reply, sparse: SparseColumns): number {
     case 'page':
       sparse.pages.push(reply);
       return KEYS | PAGE;
+    case 'snapshot':
+      sparse.pages.push(snapshotAsPage(reply));
+      return KEYS | PAGE;
     case 'error':
       sparse.errors.push(reply.error);
       if (reply.version !== undefined) sparse.versions.push(reply.version);
@@ -238,7 +242,7 @@ class ReplyColumns {
   readonly #expiries: readonly Micros[];
   readonly #errors: readonly ErrorDetails[];
   readonly #lists: readonly ListReply[];
-  readonly #pages: readonly PageReply[];
+  readonly #pages: readonly (PageReply | SnapshotReply)[];
   readonly #counters: readonly CounterResult[];
   readonly #sums: readonly (readonly number[])[];
   readonly #floors: readonly Ballot[];

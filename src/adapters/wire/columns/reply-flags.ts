@@ -22,7 +22,7 @@ export const VERSION_APART = 1 << 6;
  * expires.
  */
 export const EXPIRES = 1 << 7;
-/** Flag of a KEYS reply: it is a page of a scan. */
+/** Flag of a KEYS reply: it is a page of a scan, or a snapshot. */
 export const PAGE = 1 << 4;
 /** Flag of a MUTATED reply: another client has reserved the key. */
 export const CONTENDED = 1 << 3;
