@@ -55,6 +55,9 @@ export interface ValueIssue {
   readonly path: readonly PropertyKey[];
 }
 
+/** The refusals that have no error code of their own, because older releases cannot decode a new code. */
+type RefusalReason = 'stopping' | 'scan-unsupported' | 'increment-unsupported';
+
 /** The serializable fields of a {@link FulcrumError}. */
 export interface ErrorDetails {
   readonly code: ErrorCode;
@@ -70,8 +73,8 @@ export interface ErrorDetails {
   /** Whether retrying the same call may succeed. */
   readonly retryable: boolean;
   readonly retryAfterMs?: number | undefined;
-  /** Internal: `stopping` if the node refused because it is shutting down. */
-  readonly reason?: 'stopping' | undefined;
+  /** Internal: identifies a refusal that the SDK or a node handles itself. */
+  readonly reason?: RefusalReason | undefined;
   /** For TOO_OLD: the cluster time, in microseconds, that a new operation's timestamp must exceed. */
   readonly floor?: number | undefined;
   /**
@@ -94,6 +97,14 @@ export interface ErrorDetails {
   readonly incrementFailure?: CounterFailure | undefined;
   /** For INVALID_ARGUMENT: the value's schema validation errors. Set by the client. */
   readonly issues?: readonly ValueIssue[] | undefined;
+}
+
+/** Reasons are internal, so they are not properties of the errors that applications see. */
+const refusalReasons = new WeakMap<FulcrumError, RefusalReason>();
+
+/** Returns the `reason` of the details from which the error was created. */
+export function refusalReason(error: FulcrumError): RefusalReason | undefined {
+  return refusalReasons.get(error);
 }
 
 export class FulcrumError extends Error implements ErrorDetails {
@@ -129,6 +140,7 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.key = details.key;
     this.incrementFailure = details.incrementFailure;
     this.issues = details.issues;
+    if (details.reason !== undefined) refusalReasons.set(this, details.reason);
   }
 
   toJSON(): ErrorDetails {

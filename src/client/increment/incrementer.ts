@@ -1,7 +1,6 @@
 /** The entry point of `client.increment`: validates a call, sends it, and falls back if the nodes are too old. */
-import type { FulcrumError } from '../../core/errors.js';
+import { refusalReason, type FulcrumError } from '../../core/errors.js';
 import { checkOptions } from '../../core/options/option-names.js';
-import { INCREMENT_UNSUPPORTED } from '../../core/requests/refusals.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { incrementProblem, makeIncrement } from '../../core/register/counter.js';
 import type { MutateReply, Reply } from '../../core/requests/request.js';
@@ -40,7 +39,7 @@ export class Incrementer {
           else resolve({ key, value: Number(counter), version: result.version, receipt: result.receipt });
         },
         reject: (error: FulcrumError): void => {
-          if (error.definite && error.message === INCREMENT_UNSUPPORTED) resolve(fallback().run());
+          if (error.definite && refusalReason(error) === 'increment-unsupported') resolve(fallback().run());
           else if (error.code === 'OP_MISMATCH' && opId !== undefined) resolve(fallback().resume(error));
           else reject(error);
         },

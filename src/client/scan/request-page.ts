@@ -1,5 +1,5 @@
 /** Sends one request for a page to a node that coordinates the scan. */
-import type { FulcrumError } from '../../core/errors.js';
+import { refusalReason, type FulcrumError } from '../../core/errors.js';
 import type { PageReply } from '../../core/requests/request.js';
 import { ScanCall, type ScanQuery } from '../calls/calls.js';
 import type { Engine } from '../calls/engine.js';
@@ -23,7 +23,7 @@ export function requestPage(
   if (!engine.nodes.coordinatesScans) return Promise.resolve(undefined);
   return new Promise((resolve, fail) => {
     const reject = (error: FulcrumError): void =>
-      error.code === 'CONDITION_FAILED' ? resolve(undefined) : fail(error);
+      refusalReason(error) === 'scan-unsupported' ? resolve(undefined) : fail(error);
     engine.start(new ScanCall(anchor, deadlineMs, query, { resolve, reject }), signal, isExtendable);
   });
 }

@@ -275,12 +275,16 @@ export function scanIncomplete(replicas: readonly string[], shortfall: Shortfall
   );
 }
 
-/** Refuses to coordinate a scan during a rolling upgrade. The SDK then merges the nodes' key lists itself. */
+/** The wire codec recognizes the refusal by this text, so it must not change. */
+const SCAN_UNSUPPORTED =
+  'a node of the cluster runs a release that cannot serve a cluster-wide scan. Nothing was read; finish the upgrade';
+
+/**
+ * Refuses to coordinate a scan during a rolling upgrade. The SDK then merges the nodes' key lists itself. Released SDKs
+ * and unary gRPC callers know the refusal by its code.
+ */
 export function scanUnsupported(): ErrorReply {
-  return never(
-    'CONDITION_FAILED',
-    'a node of the cluster runs a release that cannot serve a cluster-wide scan. Nothing was read; finish the upgrade',
-  );
+  return never('CONDITION_FAILED', SCAN_UNSUPPORTED, { reason: 'scan-unsupported' });
 }
 
 const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, string]>> = {
@@ -312,12 +316,13 @@ export function callerError({ error, counter, existed, failedItem }: ErrorReply,
   return { ...error, message };
 }
 
-/** The SDK compares this text exactly before it falls back to compare-and-set, so it must not change. */
-export const INCREMENT_UNSUPPORTED =
+/** The wire codec and released SDKs recognize the refusal by this text, so it must not change. */
+const INCREMENT_UNSUPPORTED =
   'no reachable replica of this key runs a release that supports increments. Nothing was done; finish the upgrade, or use compare-and-set';
 
+/** Refuses an increment during a rolling upgrade. The SDK then falls back to compare-and-set. */
 export function incrementUnsupported(): ErrorReply {
-  return never('UNAVAILABLE', INCREMENT_UNSUPPORTED);
+  return never('UNAVAILABLE', INCREMENT_UNSUPPORTED, { reason: 'increment-unsupported' });
 }
 
 export function computedWritesUnsupported(): ErrorReply {

@@ -1,5 +1,5 @@
 /** Encodes the non-columnar parts of replies: receipts, errors and pages of keys. */
-import { STOPPING } from '../../../core/requests/refusals.js';
+import { incrementUnsupported, scanUnsupported, stopping } from '../../../core/requests/refusals.js';
 import { LEVELS } from '../../../core/level.js';
 import { POLICIES } from '../../../core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../core/receipt.js';
@@ -94,6 +94,8 @@ function readReceipt(reader: FrameReader): ReceiptShape {
 const ERROR_FIELDS = 9;
 const MESSAGE_CHARACTERS_MAX = 4_096;
 const MESSAGE_BYTES_MAX = MESSAGE_CHARACTERS_MAX * 3;
+/** The wire format has no `reason` field, so the decoder recognizes these refusals by their fixed messages. */
+const REFUSALS_WITH_REASON = [stopping().error, scanUnsupported().error, incrementUnsupported().error];
 
 export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[]): void {
   writer.array(errors.length);
@@ -132,8 +134,8 @@ function readError(reader: FrameReader): ErrorDetails {
     retryAfterMs: reader.optionalUint(UINT_MAX),
     floor: reader.optionalUint(BALLOT_TIME_MAX),
   };
-  // Recognize a stopping node by its fixed error message, because the wire format has no `reason` field.
-  return error.message === STOPPING ? { ...error, reason: 'stopping' } : error;
+  for (const { message, reason } of REFUSALS_WITH_REASON) if (error.message === message) return { ...error, reason };
+  return error;
 }
 
 /**
