@@ -1,4 +1,4 @@
-import { damagedKey } from '../../core/requests/damage-refusal.js';
+import { damagedKey } from '../../core/requests/refusals.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import type { GetRequest } from '../../core/requests/request.js';
 import { valueReply } from '../../core/requests/value-reply.js';

@@ -1,5 +1,4 @@
 /** Coordinates one read from several replicas, including read repair (docs/protocol.md rules 9, 10 and 12). */
-import { damagedKey } from '../../core/requests/damage-refusal.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { LARGE_VALUE_BYTES, READ_REPAIR_WAIT_MS, READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
@@ -176,7 +175,7 @@ export class ReadCall implements ReplySink, Ticking {
 
   #onSettled(proposer: Proposer | undefined): void {
     if (this.#pending.isAnswered || this.#isWaiting || proposer === undefined) return;
-    if (proposer.failure === 'damaged') return this.#end(damagedKey());
+    if (proposer.failure === 'damaged') return this.#end(refusals.damagedKey());
     if (proposer.failure !== undefined) {
       const shortfall = this.#shortfall();
       this.#end(

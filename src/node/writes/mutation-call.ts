@@ -1,5 +1,4 @@
 /** Holds writes in their key's queue, and runs those that need the slow path (docs/protocol.md rules 7, 10 and 13). */
-import { damagedKey } from '../../core/requests/damage-refusal.js';
 import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
 import { blockingIntent, type Decided, type Outcome } from '../../core/register/mutation.js';
@@ -232,7 +231,7 @@ export class MutationCall implements QueuedCall, Ticking {
         return may ? refusals.outcomeUnknown(refusals.skewed(node, skew!)) : refusals.clockSkew(node, skew!);
       }
       case 'damaged':
-        return may ? refusals.outcomeUnknown('the stored value of this key is damaged') : damagedKey();
+        return may ? refusals.outcomeUnknown('the stored value of this key is damaged') : refusals.damagedKey();
       case 'alarm':
         return refusals.alarm();
       default:

@@ -1,10 +1,9 @@
 /** Implements Admin.Inspect, which any user with the `read` permission on the key may call. */
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
-import { damagedKey } from '../../../core/requests/damage-refusal.js';
+import { damagedKey, reservedKey } from '../../../core/requests/refusals.js';
 import { isDamaged } from '../../../core/register/damaged-record.js';
 import { isReserved } from '../../../core/idempotency/idempotency-record.js';
 import { keyProblem } from '../../../core/limits/key-value-limits.js';
-import { reservedKey } from '../../../core/requests/refusals.js';
 import type { Micros } from '../../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../../core/register/register.js';
 import { formatVersion } from '../../../core/register/version.js';
