@@ -1,6 +1,6 @@
 /** Records each request that a client sends. One `update`, `lock` or `transaction` can make several. */
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
-import type { Waiter } from '../../src/client/calls/calls.js';
+import type { Waiter } from '../../src/client/call.js';
 import type { CallTap } from '../../src/client/calls/dispatch.js';
 import type { GetResult, MutateResult } from '../../src/client/results.js';
 import { KEEP_EXPIRY } from '../../src/core/register/operation.js';

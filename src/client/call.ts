@@ -28,6 +28,19 @@ import { incrementUnsupported, scanUnsupported } from '../core/requests/refusals
  */
 type Phase = 'new' | 'throttled' | 'inLine' | 'refused' | 'paced' | 'asked' | 'pausing' | 'ended';
 
+/** Receives the outcome of a call, exactly once. */
+export interface Waiter<R> {
+  /** `reply` is the wire reply from which `result` was built. */
+  resolve(result: R, reply: Reply): void;
+  reject(error: FulcrumError): void;
+  /** True if the call belongs to a batch that has already started. */
+  readonly continuesBatch?: boolean;
+  /** True if a slow transfer may extend the call's deadline. */
+  readonly isExtendable?: boolean;
+  /** The queue in which the call waits. Default: `application`. */
+  readonly traffic?: TrafficClass;
+}
+
 /** A channel that sends attempts to one node, with the client's view of that node's health. */
 export interface AttemptChannel {
   readonly name: string;

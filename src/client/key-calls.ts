@@ -2,7 +2,7 @@
 import { checkOptions } from '../core/options/option-names.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
 import { deleteMany, getMany, putMany, type Entry } from './calls/batch.js';
-import type { Waiter } from './calls/calls.js';
+import type { Waiter } from './call.js';
 import { Dispatch } from './calls/dispatch.js';
 import type { Engine } from './calls/engine.js';
 import {

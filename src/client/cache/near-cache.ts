@@ -12,14 +12,14 @@ import { checkKey, signalOf, checkAge, type CacheSettings } from '../calls/setti
 import { CALL, type CallOptions } from '../calls/options.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { CachedValues, type CachedValue } from './cached-values.js';
-import type { Waiter } from '../calls/calls.js';
+import type { Waiter } from '../call.js';
 import { CacheCounters, type CacheStats } from './cache-counters.js';
 import { toFetchResult, type FetchResult } from './fetch-result.js';
 import { hitReceipt, type GetResult, type MutateResult, type OrPlain } from '../results.js';
 import { unlessAborted } from '../calls/aborts.js';
 import type { Dispatch } from '../calls/dispatch.js';
-import * as failures from '../failures.js';
 import { RecentWrites } from '../nodes/recent-writes.js';
+import * as failures from '../failures.js';
 
 /**
  * The origin of a near cache result.

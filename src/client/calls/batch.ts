@@ -4,7 +4,7 @@ import { captureOptions } from './copy-arguments.js';
 import { checkOptions } from '../../core/options/option-names.js';
 import { CALL, GET, PUT_MANY, type CallOptions, type GetOptions, type PutManyOptions } from './options.js';
 import { refuse } from './settings.js';
-import type { Waiter } from './calls.js';
+import type { Waiter } from '../call.js';
 import type { Dispatch } from './dispatch.js';
 import type { GetResult, MutateResult } from '../results.js';
 import type { SlowTransfers } from './slow-transfers.js';

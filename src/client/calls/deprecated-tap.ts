@@ -2,7 +2,7 @@
 import type { Ballot } from '../../core/register/ballot.js';
 import type { State } from '../../core/register/state.js';
 import type { GetResult, MutateResult } from '../results.js';
-import type { Waiter } from './calls.js';
+import type { Waiter } from '../call.js';
 import type { CallTap, TransactionRequest, TransactionWaiter } from './dispatch.js';
 import type { Write } from './writes.js';
 

@@ -1,5 +1,5 @@
 /** The reads and writes of locks, which queue apart from the application's calls. */
-import type { Waiter } from '../calls/calls.js';
+import type { Waiter } from '../call.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { DeleteOptions, GetOptions } from '../calls/options.js';
 import { expectationOf } from '../calls/writes.js';

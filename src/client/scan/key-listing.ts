@@ -8,7 +8,7 @@ import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../core/sc
 import { requiredReplicas, type Level } from '../../core/level.js';
 import { ScanMerge, uncovered, type Candidate, type ScanMergeOptions } from '../../core/scan/scan-merge.js';
 import type { Clock } from '../../ports/clock.js';
-import { ListCall } from '../calls/calls.js';
+import { ListCall } from './list-call.js';
 import type { Engine } from '../calls/engine.js';
 import type { NodeChannel } from '../nodes/node-channel.js';
 

@@ -8,7 +8,7 @@ import type { Candidate } from '../../core/scan/scan-merge.js';
 import type { ValueEncoding } from '../../core/register/state.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { runBatch } from '../calls/batch.js';
-import { GetCall } from '../calls/calls.js';
+import { GetCall } from '../calls/get-call.js';
 import { KeyListing } from './key-listing.js';
 import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan.js';
 import type { GetResult } from '../results.js';

@@ -1,7 +1,7 @@
 /** Sends one request for a page to a node that coordinates the scan. */
 import { refusalReason, type FulcrumError } from '../../core/errors.js';
 import type { PageReply } from '../../core/requests/request.js';
-import { ScanCall, type ScanQuery } from '../calls/calls.js';
+import { ScanCall, type ScanQuery } from './scan-call.js';
 import type { Engine } from '../calls/engine.js';
 
 export interface PageBounds {

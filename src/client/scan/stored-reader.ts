@@ -1,7 +1,7 @@
 import type { Level } from '../../core/level.js';
 import type { ReadStored } from '../../core/requests/lock-queue.js';
 import type { ValueReply } from '../../core/requests/request.js';
-import { GetCall } from '../calls/calls.js';
+import { GetCall } from '../calls/get-call.js';
 import type { PageDeps } from './page-plan.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 

@@ -1,14 +1,17 @@
 /** Sessions: read-your-writes and monotonic reads at any level and through any node. */
 import type { CursorSigner } from '../../ports/cursor-signer.js';
-import { COMPARE_AND_SET, DELETE, GET, PUT } from '../calls/options.js';
-import type {
-  SessionOptions,
-  CompareAndSetOptions,
-  CreateOptions,
-  DeleteOptions,
-  GetOptions,
-  IncrementOptions,
-  PutOptions,
+import {
+  COMPARE_AND_SET,
+  DELETE,
+  GET,
+  PUT,
+  type SessionOptions,
+  type CompareAndSetOptions,
+  type CreateOptions,
+  type DeleteOptions,
+  type GetOptions,
+  type IncrementOptions,
+  type PutOptions,
 } from '../calls/options.js';
 import { refuse, checkKey } from '../calls/settings.js';
 import { SessionTokens } from './session-tokens.js';
@@ -18,7 +21,7 @@ import { invalidArgument, permanentRefusal, type FulcrumError } from '../../core
 import { checkOptions } from '../../core/options/option-names.js';
 import { supersededReceipt } from '../../core/receipt.js';
 import type { MutateReply, Reply, ValueReply } from '../../core/requests/request.js';
-import type { Waiter } from '../calls/calls.js';
+import type { Waiter } from '../call.js';
 import type { GetResult, IncrementResult, MutateResult } from '../results.js';
 import { SessionRead, type SessionReadDeps } from './session-read.js';
 import { UNCONDITIONAL, expectationOf, optionalExpectation, type WriteConditions } from '../calls/writes.js';

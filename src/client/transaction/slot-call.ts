@@ -12,7 +12,7 @@ import { Call, type AttemptChannel } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import type { TransactionRequest, TransactionWaiter } from '../calls/dispatch.js';
 import type { Micros } from '../../core/register/ballot.js';
-import { newestTimeOf } from '../calls/calls.js';
+import { newestTimeOf } from '../calls/newest-time.js';
 import { CONTENDED_RESERVE_MS, nodeTimeMs } from './commit-time.js';
 
 /** Sends a commit, a snapshot or a look-up to a replica of its slot. */

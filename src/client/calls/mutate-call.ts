@@ -1,0 +1,112 @@
+/** The call that puts, deletes or increments one key. */
+import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
+import { attemptsAfter } from '../../core/register/assigned-id.js';
+import type { Micros } from '../../core/register/ballot.js';
+import { FulcrumError } from '../../core/errors.js';
+import { majority, requiredReplicas, type Level } from '../../core/level.js';
+import { makeOperation, readsState, type Operation } from '../../core/register/operation.js';
+import { formatHandle } from '../../core/register/operation-id.js';
+import { servesWithoutMajority, type Policy } from '../../core/policy.js';
+import type { Reply, Request } from '../../core/requests/request.js';
+import { Call, type AttemptChannel, type CallClass, type Waiter } from '../call.js';
+import type { ClusterClock } from '../cluster-clock.js';
+import { toMutateResult, type MutateResult } from '../results.js';
+import { titleOf, type Write } from './writes.js';
+import { newestTime } from './newest-time.js';
+
+const WRITE_CLASSES: Readonly<Record<Level, CallClass>> = {
+  ONE: 'write ONE',
+  QUORUM: 'write QUORUM',
+  ALL: 'write ALL',
+};
+
+export class MutateCall extends Call {
+  readonly mutates = true;
+  #operation: Operation | undefined;
+  #restarts = 0;
+
+  constructor(
+    key: string,
+    deadlineMs: number,
+    private readonly write: Write,
+    private readonly waiter: Waiter<MutateResult>,
+  ) {
+    const { mutation, level } = write;
+    const bytes = key.length + (mutation.kind === 'put' ? mutation.value.length : 0);
+    super(key, deadlineMs, bytes, null, WRITE_CLASSES[level]);
+  }
+
+  override get isSafeToRepeat(): boolean {
+    return this.write.idempotencyKey !== null;
+  }
+
+  override get expectsAbsent(): boolean {
+    return this.write.mutation.expect === 'absent';
+  }
+
+  get operation(): string {
+    return titleOf(this.write.mutation);
+  }
+
+  get level(): Level {
+    return this.write.level;
+  }
+
+  override isSupportedBy(channel: AttemptChannel): boolean {
+    return this.write.mutation.kind !== 'increment' || channel.supportsIncrements;
+  }
+
+  /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
+  request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
+    const { level, form, mutation, idempotencyKey, above, reservation } = this.write;
+    const operation = this.#operation ?? this.#begin(makeOperation(clock.mint(nowMs), form, mutation));
+    return { kind: 'mutate', key: this.key, level, operation, idempotencyKey, above, reservation, timeoutMs };
+  }
+
+  /** Keeps a new operation for retries, and returns its first attempt. */
+  #begin(operation: Operation): Operation {
+    const { first, later } = attemptsAfter(this.isSafeToRepeat ? 0 : this.#restarts, operation);
+    this.#operation = later;
+    return first;
+  }
+
+  answer(reply: Reply): boolean {
+    if (reply.kind !== 'mutated') return false;
+    this.waiter.resolve(toMutateResult(this.key, reply), reply);
+    return true;
+  }
+
+  fail(error: FulcrumError): void {
+    this.waiter.reject(error.definite ? error : this.#withOperation(error));
+  }
+
+  /** Sets `error.operation`, which the caller can pass to `client.resolve` to learn the outcome. */
+  #withOperation(error: FulcrumError): FulcrumError {
+    const operation = this.write.idempotencyKey ?? (this.#operation && formatHandle(this.key, this.#operation));
+    return new FulcrumError({ ...error.toJSON(), operation }, { cause: error.cause });
+  }
+
+  override discardOperation(): void {
+    this.#operation = undefined;
+  }
+
+  override restartWithNewId(): boolean {
+    if (this.#restarts === WRITE_RESTARTS_MAX) return false;
+    this.#restarts += 1;
+    this.tries -= 1;
+    this.#operation = undefined;
+    this.last = null;
+    return true;
+  }
+
+  override newestTimeIn(reply: Reply): Micros {
+    return reply.kind === 'mutated' ? newestTime(reply) : 0;
+  }
+
+  /** A write with a condition or an idempotency key needs a majority under every policy. */
+  required(replicas: number, policy: Policy): number {
+    const { level, mutation, idempotencyKey } = this.write;
+    if (!servesWithoutMajority(policy)) return requiredReplicas(level, replicas);
+    return !readsState(mutation) && idempotencyKey === null ? 1 : majority(replicas);
+  }
+}
