@@ -1,33 +1,63 @@
 import type { Level } from '../core/level.js';
 import { checkOptions } from '../core/options/option-names.js';
+import type { Warn } from '../core/options/warnings.js';
 import type { ValueReply } from '../core/requests/request.js';
 import { NO_CONTEXTS, type AsyncContexts } from '../ports/async-contexts.js';
-import type { CallStacks } from '../ports/call-stacks.js';
-import type { CursorSigner } from '../ports/cursor-signer.js';
+import { type CallStacks, NO_STACKS } from '../ports/call-stacks.js';
 import type { ChangeTransport } from '../ports/changes.js';
+import type { CursorSigner } from '../ports/cursor-signer.js';
 import type { ValueCodec } from '../ports/value-codec.js';
+import { NearCache } from './cache/near-cache.js';
+import { deleteMany, getMany, putMany, type Entry } from './calls/batch.js';
 import { fromDeprecatedTap, type DeprecatedTap } from './calls/deprecated-tap.js';
-import type { CallTap } from './calls/dispatch.js';
-import type { Settings } from './calls/settings.js';
-import { SESSION, type SessionOptions } from './calls/options.js';
-import { TransactionCalls } from './transaction/transaction-calls.js';
+import { type CallTap, Dispatch } from './calls/dispatch.js';
 import { Engine, type EngineDeps } from './calls/engine.js';
-import { listKeys, type ListKeysOptions } from './scan/key-pages.js';
+import type { KeyReader } from './calls/key-reader.js';
+import {
+  SESSION,
+  type SessionOptions,
+  COMPARE_AND_SET,
+  DELETE,
+  GET,
+  PUT,
+  RESOLVE,
+  type CallOptions,
+  type CompareAndSetOptions,
+  type CreateOptions,
+  type DeleteOptions,
+  type GetOptions,
+  type IncrementOptions,
+  type PutManyOptions,
+  type PutOptions,
+  type UpdateOptions,
+  type ReadOptions,
+} from './calls/options.js';
+import type { PutRow } from './calls/put-entry.js';
+import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
+import { type Settings, checkKey } from './calls/settings.js';
+import { UNCONDITIONAL, expectationOf, optionalExpectation } from './calls/writes.js';
+import { Collection } from './collections/collection.js';
+import type { StandardSchema } from './collections/standard-schema.js';
 import type { ClientListener } from './events.js';
+import { Incrementer } from './increment/incrementer.js';
+import type { Lease } from './lock/lease.js';
+import { lockCalls } from './lock/lock-calls.js';
+import type { LockOptions } from './lock/lock.js';
+import { Locks } from './lock/locks.js';
 import type { ClientMetrics } from './metrics.js';
 import type { ClusterView } from './nodes/cluster-view.js';
 import type { NodeBreaker } from './nodes/node-pool.js';
-import { Collection } from './collections/collection.js';
-import type { StandardSchema } from './collections/standard-schema.js';
-import { NearCache } from './cache/near-cache.js';
-import { LocalReadResult } from './results.js';
-import { changesIn, clockIn } from './shared-context.js';
-import { Session } from './session/session.js';
-import type { Lease } from './lock/lease.js';
-import type { LockOptions } from './lock/lock.js';
-import { lockCalls } from './lock/lock-calls.js';
-import { Locks } from './lock/locks.js';
-import { Scanner } from './scan/scan.js';
+import {
+  LocalReadResult,
+  type GetResult,
+  type IncrementResult,
+  type MutateResult,
+  type ConditionalReadResult,
+  type OrPlain,
+  type ReadResult,
+} from './results.js';
+import { deletePrefix, type DeletePrefixOptions, type DeletePrefixResult } from './scan/delete-prefix.js';
+import { listKeys, type ListKeysOptions } from './scan/key-pages.js';
 import {
   COUNT,
   PAGE,
@@ -39,15 +69,31 @@ import {
   type ScanItem,
   type ScanArguments,
 } from './scan/scan-options.js';
-import type { Watcher } from './watch/watcher.js';
+import { Scanner } from './scan/scan.js';
+import { Session } from './session/session.js';
+import { changesIn, clockIn } from './shared-context.js';
+import { AtomicBuffer } from './transaction/atomic-buffer.js';
+import { AtomicOperation } from './transaction/atomic.js';
+import { FunctionRunner } from './transaction/function-runner.js';
+import { RequestSender } from './transaction/request-sender.js';
+import type { Transaction } from './transaction/transaction.js';
+import type {
+  SnapshotKeys,
+  SnapshotOptions,
+  SnapshotResults,
+  TransactionOptions,
+  TransactionResolution,
+} from './transaction/types.js';
+import { resolveIdempotencyKey } from './update/idempotent-update.js';
+import type { Change, UpdateResult } from './update/types.js';
+import { Updater } from './update/updater.js';
 import { cacheInvalidator } from './watch/cache-invalidation.js';
 import type { KeyListener } from './watch/key-listener.js';
-import { Watches } from './watch/watches.js';
 import type { WatchOptions } from './watch/watch-options.js';
-import type { Warn } from '../core/options/warnings.js';
-import { deletePrefix, type DeletePrefixOptions, type DeletePrefixResult } from './scan/delete-prefix.js';
+import type { Watcher } from './watch/watcher.js';
+import { Watches } from './watch/watches.js';
 
-const ANY_LEVEL = {};
+const NO_OPTIONS: GetOptions = Object.freeze({});
 
 export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts'> {
   /** Default: async contexts are neither restored nor left. */
@@ -63,6 +109,8 @@ export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts'> {
   readonly readLocal?: (key: string) => ValueReply | undefined;
 }
 
+export interface Client extends KeyReader {}
+
 /**
  * A client for one cluster, created by `connect`. Share one client among all concurrent calls of a process.
  *
@@ -70,7 +118,13 @@ export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts'> {
  * OUTCOME_UNKNOWN, use {@link Client.resolve}. Calls are retried within their timeout under the same operation ID, so a
  * write takes effect at most once.
  */
-export class Client extends TransactionCalls {
+export class Client {
+  // These four are not #private, so that `get`, `put` and the like also work through an application's Proxy.
+  private readonly dispatch: Dispatch;
+  private readonly updater: Updater;
+  private readonly incrementer: Incrementer;
+  private readonly transactionRunner: FunctionRunner;
+  readonly #transactions: RequestSender;
   readonly #settings: Settings;
   readonly #engine: Engine;
   readonly #deps: ClientDeps;
@@ -83,10 +137,15 @@ export class Client extends TransactionCalls {
   readonly nearCache: NearCache | undefined;
 
   private constructor(settings: Settings, engine: Engine, deps: ClientDeps) {
-    super(settings, engine, deps);
     this.#settings = settings;
     this.#engine = engine;
     this.#deps = deps;
+    this.dispatch = new Dispatch(settings, engine, deps.codec, deps.warn);
+    this.updater = new Updater(settings, { ...deps, dispatch: this.dispatch });
+    this.incrementer = new Incrementer({ dispatch: this.dispatch, updater: this.updater, codec: deps.codec });
+    this.#transactions = new RequestSender({ ...deps, engine, dispatch: this.dispatch });
+    const context = { ...deps, dispatch: this.dispatch, transactions: this.#transactions };
+    this.transactionRunner = new FunctionRunner(settings, context, deps.stacks ?? NO_STACKS);
     if (settings.nearCache !== undefined) {
       this.nearCache = new NearCache(settings.nearCache, { ...deps, nodes: engine.nodes, dispatch: this.dispatch });
       this.dispatch.cache = this.nearCache;
@@ -144,6 +203,277 @@ export class Client extends TransactionCalls {
    */
   onEvent(listener: ClientListener): () => void {
     return this.#engine.events.listen(listener);
+  }
+
+  // Method syntax would declare `get` a second time; see KeyReader.
+  static {
+    function get(this: Client, key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult> {
+      return new Promise((resolve, reject) => {
+        checkOptions('get', options, GET, this.dispatch.warn);
+        this.dispatch.get(key, options, this.dispatch.deadline(options), { resolve, reject });
+      });
+    }
+    Object.defineProperty(this.prototype, 'get', { value: get, writable: true, configurable: true });
+  }
+
+  /**
+   * Stores a value of up to 1 MiB: a Uint8Array as raw bytes, anything else as MessagePack. Map, Set, Date, bigint,
+   * typed arrays and undefined fields are preserved; docs/sdk/values.md has the full rules. The value does not expire
+   * unless `ttlMs` is set. `level` and `timeoutMs` default to the client's settings.
+   *
+   * @throws INVALID_ARGUMENT for an invalid key, value or option. Nothing is sent.
+   * @throws UNAVAILABLE, TIMEOUT or CIRCUIT_OPEN if too few replicas respond. The write was not applied.
+   * @throws LEVEL_NOT_MET if the write was applied, but on fewer replicas than the level requires.
+   * @throws OUTCOME_UNKNOWN if the write may have been applied. Pass `error.operation` to {@link resolve}.
+   * @example
+   * const { version } = await client.put('user/1', { name: 'Ada' }, { ttlMs: 60_000 });
+   */
+  put(key: string, value: unknown, options: PutOptions = NO_OPTIONS): Promise<MutateResult> {
+    return new Promise((resolve, reject) => {
+      checkOptions('put', options, PUT, this.dispatch.warn);
+      this.dispatch.put(key, value, UNCONDITIONAL, options, this.dispatch.deadline(options), { resolve, reject });
+    });
+  }
+
+  /**
+   * Stores a value only if the key has the version `expect`, or has no value if `expect` is `absent`. The call needs a
+   * majority under every policy: the default level is at least QUORUM, and ONE is refused.
+   *
+   * @throws CONDITION_FAILED if the key has another version, which is in `error.currentVersion`. Nothing is written.
+   * The errors of {@link put} also apply.
+   * @example
+   * const { version } = await client.put('stock/7', 10);
+   * await client.compareAndSet('stock/7', 9, { expect: version });
+   */
+  compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
+    return new Promise((resolve, reject) => {
+      const expect = expectationOf((options as CompareAndSetOptions | undefined)?.expect);
+      checkOptions('compareAndSet', options, COMPARE_AND_SET, this.dispatch.warn);
+      const terms = { expect, keepExpiry: options.keepExpiry };
+      this.dispatch.put(key, value, terms, options, this.dispatch.deadline(options), { resolve, reject });
+    });
+  }
+
+  /**
+   * Stores a value only if the key has none. Equivalent to {@link compareAndSet} with `expect: 'absent'`.
+   *
+   * @throws CONDITION_FAILED if the key already has a value.
+   * @example
+   * await client.create('username/ada', { userId: 1 });
+   */
+  create(key: string, value: unknown, options: CreateOptions = NO_OPTIONS): Promise<MutateResult> {
+    return new Promise((resolve, reject) => {
+      checkOptions('create', options, PUT, this.dispatch.warn);
+      this.dispatch.put(key, value, { expect: 'absent' }, options, this.dispatch.deadline(options), {
+        resolve,
+        reject,
+      });
+    });
+  }
+
+  /**
+   * Deletes a key. Without `expect`, deleting a key that has no value succeeds.
+   *
+   * @throws CONDITION_FAILED if `expect` is set and the key has another version. The errors of {@link put} also apply.
+   * @example
+   * await client.delete('user/1');
+   */
+  delete(key: string, options: DeleteOptions = NO_OPTIONS): Promise<MutateResult> {
+    return new Promise((resolve, reject) => {
+      checkOptions('delete', options, DELETE, this.dispatch.warn);
+      const expect = optionalExpectation('delete', options, this.dispatch.warn);
+      const deadlineMs = this.dispatch.deadline(options);
+      this.dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, { resolve, reject });
+    });
+  }
+
+  /**
+   * Atomic read-modify-write: reads the key, applies the function, and stores the result with a compare-and-set,
+   * retrying after a conflict. Concurrent updates of one key by one client run in call order and are committed
+   * together. If the function throws, the call rejects with that error and writes nothing.
+   *
+   * @throws CONDITION_FAILED after `attempts` conflicts (default 25), or TIMEOUT. The call wrote nothing.
+   * @throws OUTCOME_UNKNOWN if the write may have been applied. Pass an `opId` to make the call safe to repeat.
+   * @example
+   * const { value } = await client.update<number>('visits', (count = 0) => count + 1);
+   */
+  async update<T = unknown>(
+    key: string,
+    change: Change<T>,
+    options: UpdateOptions = NO_OPTIONS,
+  ): Promise<UpdateResult<T>> {
+    return this.updater.run(key, change, options);
+  }
+
+  /**
+   * Adds a whole number, which may be negative, to a counter and returns the new value. A key without a value counts as
+   * 0. The key's owner does the addition, so concurrent increments do not conflict. The call needs a majority under
+   * every policy.
+   *
+   * @throws CONDITION_FAILED if the result would be below `min` or above `max`. Nothing is written.
+   * @throws INVALID_ARGUMENT if the value or the result is not a safe integer. The errors of {@link put} also apply.
+   * @example
+   * const { value } = await client.increment('stock/7', -1, { min: 0, opId: 'order-123' });
+   */
+  increment(key: string, by = 1, options: IncrementOptions = NO_OPTIONS): Promise<IncrementResult> {
+    return this.incrementer.run(key, by, options);
+  }
+
+  /**
+   * Reads several keys and returns one entry per key, in order. A failed read has `ok: false` and an `error`, and does
+   * not affect the others. `timeoutMs` covers the whole batch. The default timeout restarts while data moves slowly.
+   *
+   * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
+   * @example
+   * const entries = await client.getMany(['user/1', 'user/2']);
+   * for (const entry of entries) console.log(entry.key, entry.ok ? entry.result.value : entry.error.code);
+   */
+  getMany<T = unknown, Known extends string = ''>(
+    keys: readonly string[],
+    options?: ReadOptions<never>,
+  ): Promise<Entry<ReadResult<T> | OrPlain<GetResult<T>, Known>>[]>;
+  /** With `knownVersion`, a result has a value only if `found` is true and `unchanged` is false. */
+  getMany<T = unknown, Known extends string = ''>(
+    keys: readonly string[],
+    options?: GetOptions,
+  ): Promise<Entry<ConditionalReadResult<T> | OrPlain<GetResult<T>, Known>>[]>;
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
+  getMany<T = unknown, _Known extends string = ''>(
+    keys: readonly string[],
+    options?: GetOptions,
+  ): Promise<Entry<GetResult<T>>[]>;
+  async getMany<T>(keys: readonly string[], options: GetOptions = NO_OPTIONS): Promise<Entry<GetResult<T>>[]> {
+    return (await getMany(this.dispatch, keys, options)) as Entry<GetResult<T>>[];
+  }
+
+  /**
+   * Writes several keys independently and in no particular order; this is not a transaction. Returns one entry per key,
+   * like {@link getMany}. An entry may have its own `ttlMs`, `opId`, `expect` and `keepExpiry`.
+   *
+   * @throws INVALID_ARGUMENT if `entries` is not an array or the options are invalid.
+   * @example
+   * const entries = await client.putMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
+   * const failed = entries.filter(({ ok }) => !ok);
+   */
+  async putMany(entries: readonly PutRow[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
+    return putMany(this.dispatch, entries, options);
+  }
+
+  /**
+   * Deletes several keys independently and in no particular order; this is not a transaction. Returns one entry per
+   * key, like {@link getMany}. Deleting a key that has no value succeeds.
+   *
+   * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
+   * @example
+   * const failed = (await client.deleteMany(['a', 'b'])).filter(({ ok }) => !ok);
+   */
+  async deleteMany(keys: readonly string[], options: CallOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
+    return deleteMany(this.dispatch, keys, options);
+  }
+
+  /**
+   * Determines the outcome of a write whose reply was lost. `operation` is the write's `opId` or the `operation` of its
+   * error, from any process. The call chooses the levels of its own reads, and ignores `level` with a warning.
+   *
+   * The call never applies the write. A write that has not been applied is fenced, so `notApplied` is final. If you
+   * still want a write with an `opId` to happen, send it again instead of resolving it.
+   *
+   * @throws UNAVAILABLE or TIMEOUT if no majority responds, under every policy.
+   * @throws OP_MISMATCH if the `opId` was used for another key.
+   * @example
+   * const { outcome } = await client.resolve('order/7', error.operation);
+   * if (outcome === 'notApplied') await client.put('order/7', order);
+   */
+  async resolve(key: string, operation: string, options: CallOptions = NO_OPTIONS): Promise<Resolution> {
+    checkOptions<Omit<CallOptions, 'level'>>('resolve', options, RESOLVE, this.dispatch.warn);
+    checkKey(key);
+    const writeRef = parseWriteRef(key, operation);
+    const deadlineMs = this.dispatch.deadline(options);
+    const { signal } = options;
+    const resolveOne = (target: string, write: WriteRef): Promise<Resolution> =>
+      resolve(target, write, {
+        lookUp: (what, level) => this.dispatch.lookUp(target, what, level, { signal }, deadlineMs),
+        replicas: this.#engine.nodes.ring.replicasOf(target).length,
+      });
+    if (!('idempotencyKey' in writeRef)) return resolveOne(key, writeRef);
+    return resolveIdempotencyKey(this.#deps.seal, key, writeRef.idempotencyKey, (target, idempotencyKey) =>
+      resolveOne(target, { idempotencyKey }),
+    );
+  }
+
+  /**
+   * Runs a function that reads and writes up to 100 keys through `tx`, commits its writes atomically, and resolves with
+   * its result. If a key that it read has changed, the function runs again, so it must not have side effects. If it
+   * throws, nothing is written, and the error is passed on once the reads have proved current. A key that also receives
+   * plain writes at ONE or under an EL policy is not isolated.
+   *
+   * @throws CONDITION_FAILED after `attempts` conflicts, or TIMEOUT after `timeoutMs`, which covers all attempts.
+   * @throws OUTCOME_UNKNOWN if the commit was not confirmed. Pass `error.operation` to `client.resolveTransaction`.
+   * @example
+   * const left = await client.transaction(async (tx) => {
+   *   const { value: stock = 0 } = await tx.get<number>('stock/book');
+   *   if (stock === 0) throw new Error('sold out');
+   *   tx.put('stock/book', stock - 1);
+   *   tx.put('order/17', { article: 'book' });
+   *   return stock - 1;
+   * });
+   */
+  transaction<T>(
+    run: (tx: Transaction) => T | Promise<T>,
+    options?: TransactionOptions & { readonly opId?: undefined },
+  ): Promise<T>;
+  /**
+   * Runs a transaction at most once per `opId`. If another call has committed it, this one writes nothing and resolves
+   * with undefined, whatever its function returns or throws.
+   */
+  transaction<T>(run: (tx: Transaction) => T | Promise<T>, options?: TransactionOptions): Promise<T | undefined>;
+  transaction(run: (tx: Transaction) => unknown, options: TransactionOptions = {}): Promise<unknown> {
+    return this.transactionRunner.run(run, options);
+  }
+
+  /**
+   * Starts an atomic write to up to 100 keys, with up to 1 MiB of values. It needs majorities under every policy. A key
+   * that also receives plain writes at ONE or under an EL policy is not isolated.
+   *
+   * @example
+   * await client.atomic().check('email/ada', 'absent').put('email/ada', 1).put('user/1', { name: 'Ada' }).commit();
+   */
+  atomic(): AtomicOperation {
+    return new AtomicOperation(new AtomicBuffer(this.#transactions));
+  }
+
+  /**
+   * Reads up to 100 keys at one instant, and returns one result per key, in order. A key without a value has no version.
+   *
+   * @throws INVALID_ARGUMENT if the values exceed 1 MiB together. The errors of `get` also apply.
+   * @example
+   * const [from, to] = await client.snapshot<number>(['account/1', 'account/2']);
+   */
+  // One overload per length, because TypeScript infers no further type argument once the caller has given T.
+  snapshot<T = unknown>(keys: SnapshotKeys<8>, options?: SnapshotOptions): Promise<SnapshotResults<T, 8>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<7>, options?: SnapshotOptions): Promise<SnapshotResults<T, 7>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<6>, options?: SnapshotOptions): Promise<SnapshotResults<T, 6>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<5>, options?: SnapshotOptions): Promise<SnapshotResults<T, 5>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<4>, options?: SnapshotOptions): Promise<SnapshotResults<T, 4>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<3>, options?: SnapshotOptions): Promise<SnapshotResults<T, 3>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<2>, options?: SnapshotOptions): Promise<SnapshotResults<T, 2>>;
+  snapshot<T = unknown>(keys: SnapshotKeys<1>, options?: SnapshotOptions): Promise<SnapshotResults<T, 1>>;
+  snapshot<T = unknown>(keys: readonly string[], options?: SnapshotOptions): Promise<ReadResult<T>[]>;
+  snapshot<T>(keys: readonly string[], options: SnapshotOptions = {}): Promise<ReadResult<T>[]> {
+    return this.#transactions.snapshot(keys, options) as Promise<ReadResult<T>[]>;
+  }
+
+  /**
+   * Determines the outcome of a transaction from its `opId` or the `operation` of its error, in any process. A
+   * transaction that has not been applied is fenced, so `notApplied` is final.
+   *
+   * @throws UNAVAILABLE or TIMEOUT if no majority responds.
+   * @throws OP_MISMATCH if the `opId` was used for a write of a single key.
+   * @example
+   * const { outcome } = await client.resolveTransaction('order-123');
+   */
+  resolveTransaction(operation: string, options: SnapshotOptions = {}): Promise<TransactionResolution> {
+    return this.#transactions.resolve(operation, options);
   }
 
   /**
@@ -300,6 +630,21 @@ export class Client extends TransactionCalls {
     return new Collection(this, prefix, schema);
   }
 
+  /** Frees locks, waits for calls in flight, then closes the connections. Later calls fail with UNAVAILABLE. */
+  close(): Promise<void> {
+    for (const client of [this, ...this.#tapped]) client.#watches.close();
+    const cleanup = [this, ...this.#tapped].flatMap((client) => [
+      ...client.#locks.close(),
+      ...client.updater.close(),
+      ...client.transactionRunner.close(),
+    ]);
+    return cleanup.length === 0 ? this.#engine.close() : Promise.allSettled(cleanup).then(() => this.#engine.close());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   /**
    * Internal, for `recordHistory`: returns versions of `update`, `lock` and transactions that report each request
    * to `tap`. They share this client's connections and stop when it closes.
@@ -322,7 +667,7 @@ export class Client extends TransactionCalls {
   /** Internal, for the Redis endpoint: reads the local replica at ONE. Returns undefined if `get` must be used. */
   readLocal(key: string, level?: Level): LocalReadResult | undefined {
     const { readLocal, codec } = this.#deps;
-    if (readLocal === undefined || (level ?? this.dispatch.level(ANY_LEVEL)) !== 'ONE') return undefined;
+    if (readLocal === undefined || (level ?? this.dispatch.level(NO_OPTIONS)) !== 'ONE') return undefined;
     const reply = readLocal(key);
     return reply && new LocalReadResult(reply, codec);
   }
@@ -361,20 +706,5 @@ export class Client extends TransactionCalls {
   /** @deprecated Internal. Use {@link watch}. */
   followKeys(listener: KeyListener): () => void {
     return this.subscribeToKeys(listener);
-  }
-
-  /** Frees locks, waits for calls in flight, then closes the connections. Later calls fail with UNAVAILABLE. */
-  close(): Promise<void> {
-    for (const client of [this, ...this.#tapped]) client.#watches.close();
-    const cleanup = [this, ...this.#tapped].flatMap((client) => [
-      ...client.#locks.close(),
-      ...client.updater.close(),
-      ...client.transactionRunner.close(),
-    ]);
-    return cleanup.length === 0 ? this.#engine.close() : Promise.allSettled(cleanup).then(() => this.#engine.close());
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 }

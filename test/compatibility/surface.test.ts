@@ -42,7 +42,7 @@ test('types: every released type, member and parameter still exists', (t) => {
   t.deepEqual(types.missing(recorded('types.jsonl').map((line) => JSON.parse(line) as ExportShape)), []);
 });
 
-test('the type check reports a missing export, option or literal, a changed type and a protected member', (t) => {
+test('the type check reports a missing export, option or literal, a changed type and a private member', (t) => {
   const missing = types.missing([
     ['. type Gone', {}],
     ['. type Level', { "='ONE'": {}, "='TWO'": {} }],

@@ -1,12 +1,12 @@
 /** The reads and writes of locks, which queue apart from the application's calls. */
 import type { Waiter } from '../call.js';
 import type { Dispatch } from '../calls/dispatch.js';
-import type { DeleteOptions, GetOptions } from '../calls/options.js';
+import type { DeleteOptions, GetOptions, CompareAndSetOptions } from '../calls/options.js';
 import { expectationOf } from '../calls/writes.js';
-import type { KeyCalls } from '../key-calls.js';
 import type { GetResult, MutateResult } from '../results.js';
 
-export interface LockCalls extends Pick<KeyCalls, 'compareAndSet'> {
+export interface LockCalls {
+  compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult>;
   get<T = unknown>(key: string, options: GetOptions): Promise<GetResult<T>>;
   delete(key: string, options: DeleteOptions): Promise<MutateResult>;
 }

@@ -26,7 +26,7 @@ import type { GetResult, IncrementResult, MutateResult } from '../results.js';
 import { SessionRead, type SessionReadDeps } from './session-read.js';
 import { UNCONDITIONAL, expectationOf, optionalExpectation, type WriteConditions } from '../calls/writes.js';
 import type { Incrementer } from '../increment/incrementer.js';
-import type { KeyCalls } from '../key-calls.js';
+import type { KeyReader } from '../calls/key-reader.js';
 
 interface SessionDeps extends SessionReadDeps {
   readonly seal: CursorSigner;
@@ -81,7 +81,7 @@ export class Session {
   }
 
   /** Like `client.get`, but never returns an older state than this session has seen. */
-  get: KeyCalls['get'] = (key, options) => this.#get(key, options);
+  get: KeyReader['get'] = (key, options) => this.#get(key, options);
 
   #get<T>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
