@@ -1,24 +1,23 @@
 /** The near cache: a bounded in-process cache whose entries are revalidated by version. */
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
-import { KEEP_EXPIRY, type Mutation } from '../../core/register/operation.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import type { Policy } from '../../core/policy.js';
 import type { Receipt } from '../../core/receipt.js';
+import { KEEP_EXPIRY, type Mutation } from '../../core/register/operation.js';
 import type { MutateReply, ValueReply } from '../../core/requests/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
-import { checkKey, signalOf, checkAge, type CacheSettings } from '../calls/settings.js';
-import { CALL, type CallOptions } from '../calls/options.js';
-import type { ClusterClock } from '../cluster-clock.js';
-import { CachedValues, type CachedValue } from './cached-values.js';
 import type { Waiter } from '../call.js';
-import { CacheCounters, type CacheStats } from './cache-counters.js';
-import { toFetchResult, type FetchResult } from './fetch-result.js';
-import { hitReceipt, type GetResult, type MutateResult, type OrPlain } from '../results.js';
 import { unlessAborted } from '../calls/aborts.js';
 import type { Dispatch } from '../calls/dispatch.js';
+import { CALL, type CallOptions } from '../calls/options.js';
+import { checkKey, signalOf, checkAge, type CacheSettings } from '../calls/settings.js';
+import type { ClusterClock } from '../cluster-clock.js';
 import { RecentWrites } from '../nodes/recent-writes.js';
+import { hitReceipt, type GetResult, type MutateResult, type OrPlain } from '../results.js';
+import { CacheCounters, type CacheStats } from './cache-counters.js';
+import { CachedValues, type CachedValue } from './cached-values.js';
 import * as failures from '../failures.js';
 
 /**
@@ -96,6 +95,12 @@ interface PendingWrites {
 
 /** Errors that mean the cluster is unavailable. Only these allow a fallback to a stale value. */
 const UNAVAILABLE_CODES: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'CIRCUIT_OPEN', 'OVERLOADED', 'THROTTLED'];
+
+interface FetchResult {
+  readonly value: CachedValue;
+  readonly receipt: Receipt;
+  readonly lookup: 'misses' | 'revalidated' | 'stale';
+}
 
 /**
  * An in-process read-through cache. Fresh values are returned without a request. Older values are revalidated by
@@ -431,4 +436,24 @@ function contentOf(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> 
 /** With a `maxAgeMs` of 0 no value is fresh, not even one of age 0. */
 function isFresh(ageMs: number, maxAgeMs: number): boolean {
   return maxAgeMs > 0 && ageMs <= maxAgeMs;
+}
+
+/** Builds a cache entry from a read's reply. `known` is the cached entry that the read was revalidating, if any. */
+function toFetchResult(
+  { version, expiresAtMs, receipt }: GetResult,
+  { value, encoding, unchanged }: ValueReply,
+  known: CachedValue | undefined,
+  sentMs: number,
+): FetchResult {
+  if (unchanged !== undefined && known !== undefined) {
+    return {
+      value: { ...known, atMs: sentMs, expiresAtMs: expiresAtMs ?? known.expiresAtMs },
+      receipt,
+      lookup: 'revalidated',
+    };
+  }
+  // Copy the bytes, or the cache would keep the whole network frame in memory.
+  const own = value === null ? null : Uint8Array.from(value);
+  const held = { value: own, encoding, version, atMs: sentMs, expiresAtMs };
+  return { value: held, receipt, lookup: known === undefined ? 'misses' : 'stale' };
 }

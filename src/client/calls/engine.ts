@@ -1,11 +1,12 @@
 /** Executes calls: routes and sends attempts, retries, hedges, and settles each call exactly once. */
-import type { Micros } from '../../core/register/ballot.js';
 import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
-import type { ErrorReply, Reply } from '../../core/requests/request.js';
-import { Aborts } from './aborts.js';
+import type { Micros } from '../../core/register/ballot.js';
+import { type ErrorReply, type Reply, withoutValidation } from '../../core/requests/request.js';
+import { withoutReservation } from '../../core/requests/reservation.js';
+import { CachedClock } from '../../ports/cached-clock.js';
 import {
-  type CallAttempt,
+  CallAttempt,
   hasPendingAttempt,
   isPending,
   mayAnswerLate,
@@ -14,14 +15,8 @@ import {
   type Call,
   type AttemptChannel,
 } from '../call.js';
-import { CachedClock } from '../../ports/cached-clock.js';
 import { ClusterClock } from '../cluster-clock.js';
-import { TimerWheel } from '../timer-wheel.js';
 import { Events } from '../events.js';
-import * as failures from '../failures.js';
-import { AdmissionQueue, type AdmissionHandler, type AdmissionOptions } from './admission-queue.js';
-import { Hedging, type HedgeSettings } from './hedging.js';
-import { answer, fail, metricsOf, Observers, type ObserverDeps, type ObserverOptions } from './observers.js';
 import type { ClientMetrics } from '../metrics.js';
 import { FrameBatcher } from '../nodes/frame-batcher.js';
 import type { NodeChannelDeps } from '../nodes/node-channel.js';
@@ -29,12 +24,17 @@ import { waitsForBreakers } from '../nodes/node-health.js';
 import { NodePool, type NodesSettings } from '../nodes/node-pool.js';
 import type { RetryBudgetOptions } from '../resilience/retry-budget.js';
 import { toAnswerError } from '../results.js';
-import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt } from './attempt-timeout.js';
-import { recordRefusal, Retries, type FailureReason } from './retries.js';
+import { TimerWheel } from '../timer-wheel.js';
+import { Aborts } from './aborts.js';
+import { AdmissionQueue, type AdmissionHandler, type AdmissionOptions } from './admission-queue.js';
 import { Straggler, Stragglers, savePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
+import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } from './attempt-timeout.js';
+import { Hedging, type HedgeSettings } from './hedging.js';
+import { answer, fail, metricsOf, Observers, type ObserverDeps, type ObserverOptions } from './observers.js';
 import { Pacing, isRateLimit, type PacingOptions } from './pacing.js';
+import { recordRefusal, Retries, type FailureReason } from './retries.js';
 import { SlowTransfers } from './slow-transfers.js';
-import { beginAttempt } from './begin-attempt.js';
+import * as failures from '../failures.js';
 
 export interface EngineOptions extends NodesSettings, AdmissionOptions, ObserverOptions, PacingOptions {
   readonly attemptTimeoutMs: number;
@@ -385,4 +385,27 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#drained();
     this.#drained = undefined;
   }
+}
+
+/** Builds a call's next attempt for the node's release, and registers it with the node's breaker and load score. */
+function beginAttempt(
+  call: Call,
+  channel: AttemptChannel,
+  waitLimitMs: number,
+  now: number,
+  clock: ClusterClock,
+): CallAttempt {
+  const timeoutMs = timeForNode(Math.min(waitLimitMs, call.deadlineMs - now));
+  const attempt = new CallAttempt(call, channel, call.request(timeoutMs, now, clock), waitLimitMs, call.last);
+  if (!channel.keepsReservations) attempt.request = withoutReservation(attempt.request);
+  if (!channel.validatesByReading) attempt.request = withoutValidation(attempt.request);
+  if (call.hasCountedError && channel.countsRetries) attempt.request = { ...attempt.request, isRetry: true };
+  call.hasCountedError = false;
+  const permit = channel.breaker.tryAcquire(now);
+  if (!permit.granted) throw new Error(`node ${channel.name} was chosen although its breaker is open`);
+  attempt.lease = permit;
+  channel.load.started();
+  call.last = attempt;
+  call.phase = 'asked';
+  return attempt;
 }

@@ -1,22 +1,21 @@
 /** The client's pool of node connections. Discovers nodes, tracks membership and policy, and routes calls. */
-import type { Hello } from '../../ports/pipe.js';
 import { CUT_OFF_RETRY_MS } from '../../core/defaults.js';
 import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
-import type { Policy } from '../../core/policy.js';
 import { Ring } from '../../core/placement/ring.js';
-import { Balancer, reportFailover, type BalancerOptions } from './balancer.js';
+import type { Policy } from '../../core/policy.js';
+import type { Hello } from '../../ports/pipe.js';
 import type { CallAttempt, Call, AttemptChannel } from '../call.js';
 import type { ClusterClock, ClockExchange } from '../cluster-clock.js';
-import * as failures from '../failures.js';
-import { InitialConnection } from './initial-connection.js';
-import { PipeHeartbeat } from './heartbeat.js';
-import { mergeHello } from './merge-hello.js';
 import type { NodeMetrics } from '../metrics.js';
-import { openBreakersOf, describeProblems, isUsable, retryAfterMs } from './node-health.js';
-import { viewOf, type ClusterView } from './cluster-view.js';
-import { NodeChannel, type NodeChannelOwner, type NodeChannelDeps, type NodeEndpoint } from './node-channel.js';
 import type { BreakerState, CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
+import { Balancer, reportFailover, type BalancerOptions } from './balancer.js';
+import { viewOf, type ClusterView } from './cluster-view.js';
+import { PipeHeartbeat } from './heartbeat.js';
+import { InitialConnection } from './initial-connection.js';
+import { NodeChannel, type NodeChannelOwner, type NodeChannelDeps, type NodeEndpoint } from './node-channel.js';
+import { openBreakersOf, describeProblems, isUsable, retryAfterMs } from './node-health.js';
+import * as failures from '../failures.js';
 
 export interface SeedNode {
   /** The node's ID. If it is set, the client follows address changes that the cluster advertises. */
@@ -350,4 +349,18 @@ export class NodePool implements NodeChannelOwner {
     if (this.#hello === undefined) throw new Error('the cluster view is not available until a node has responded');
     return this.#hello;
   }
+}
+
+/**
+ * Merges a node's hello message with the known one, keeping the newer policy and the newer membership. A node that was
+ * offline may still report outdated ones.
+ */
+function mergeHello(hello: Hello, known: Hello | undefined): Hello {
+  if (known === undefined) return hello;
+  const { policy, policyEpoch, replicas, nodes, zones, placement, move, lost, membersEpoch } = known;
+  return {
+    ...hello,
+    ...(hello.policyEpoch < policyEpoch && { policy, policyEpoch }),
+    ...(hello.membersEpoch < membersEpoch && { replicas, nodes, zones, placement, move, lost, membersEpoch }),
+  };
 }
