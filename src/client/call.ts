@@ -19,14 +19,14 @@ import { incrementUnsupported, scanUnsupported } from '../core/requests/refusals
  * The life cycle of a call.
  * - `new`: not started.
  * - `throttled`: waiting for the client's rate limit.
- * - `inLine`: queued because too many calls are in flight.
- * - `refused`: dropped by load shedding; the caller gets the error after a short delay.
+ * - `queued`: queued because too many calls are in flight.
+ * - `shed`: dropped by load shedding; the caller gets the error after a short delay.
  * - `paced`: waiting for a node's rate limit.
- * - `asked`: an attempt is in flight.
- * - `pausing`: backing off before a retry.
+ * - `inFlight`: an attempt is in flight.
+ * - `backingOff`: backing off before a retry.
  * - `ended`: the caller has received the result or error.
  */
-type Phase = 'new' | 'throttled' | 'inLine' | 'refused' | 'paced' | 'asked' | 'pausing' | 'ended';
+type Phase = 'new' | 'throttled' | 'queued' | 'shed' | 'paced' | 'inFlight' | 'backingOff' | 'ended';
 
 /** Receives the outcome of a call, exactly once. */
 export interface Waiter<R> {

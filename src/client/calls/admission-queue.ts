@@ -203,7 +203,7 @@ export class AdmissionQueue {
   }
 
   #refuse(call: Call, refusal: FulcrumError): void {
-    call.phase = 'refused';
+    call.phase = 'shed';
     this.#refused += 1;
     this.clock.setTimer(REFUSAL_PAUSE_MS, () => {
       this.#refused -= 1;

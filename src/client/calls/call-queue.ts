@@ -31,7 +31,7 @@ export class CallQueue {
   /** Appends the call. Returns false if the queue is full. */
   join(call: Call): boolean {
     if (this.size >= this.limit) return false;
-    call.phase = 'inLine';
+    call.phase = 'queued';
     call.wasQueued = true;
     this.#calls.push(call);
     this.lastDeadlineMs = call.deadlineMs;

@@ -74,7 +74,9 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#clock = new CachedClock(deps.clock);
     this.#observers = new Observers(options, deps, () => this.nodes.clusterName);
     this.#time = new ClusterClock(deps.client, () => deps.random.hex64());
-    this.#deadlines = new TimerWheel<Call | Straggler>(deps.clock, (entry) => this.#expired(entry));
+    this.#deadlines = new TimerWheel<Call | Straggler>(deps.clock, (entry) =>
+      entry instanceof Straggler ? this.#stragglerTimedOut(entry) : this.#timerFired(entry),
+    );
     this.pacing = new Pacing(options, {
       ...deps,
       deadlines: this.#deadlines,
@@ -152,7 +154,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   rejectUnsent(call: Call, error: FulcrumError): void {
-    const wasQueued = call.phase === 'inLine';
+    const wasQueued = call.phase === 'queued';
     call.phase = 'ended';
     if (call.signal !== null) this.#aborts.unwatch(call);
     this.#deadlines.cancel(call);
@@ -193,7 +195,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (!this.#report(attempt, counts ? 'lost' : 'nothing') || call.phase === 'ended') return;
     if (!counts && !(sent && attempt.isHedge)) call.tries -= 1;
     const failure = failures.connectionLost(call, attempt.channel.name, sent, reason);
-    this.#attemptFailed(call, failure, counts ? 'elsewhere' : 'unsent');
+    this.#attemptFailed(call, failure, counts ? 'connectionLost' : 'unsent');
   }
 
   expired({ call }: CallAttempt): void {
@@ -214,7 +216,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
       this.#admission.block(call);
     }
     if (this.nodes.mayRecoverSoon(call, now)) call.tries -= 1;
-    this.#retryOrFail(call, refusal, 'nobody');
+    this.#retryOrFail(call, refusal, 'noNode');
   }
 
   #send(call: Call, channel: AttemptChannel, now: number): CallAttempt {
@@ -237,12 +239,16 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (isRateLimit(error) && !hasPendingAttempt(call)) this.#retries.ended(call);
     if (failures.isAnswer(error.code)) {
       this.#retries.succeeded();
-      this.#reject(call, toAnswerError(reply, call.failedKey(reply), call.expectsAbsent));
-    } else if (call.phase === 'pausing' && call.failure?.code === 'TOO_OLD') this.#restartWithNewId(call, call.failure);
-    else if (!wasInFlight || hasPendingAttempt(call)) return;
-    else if (isRateLimit(error)) this.pacing.retry(attempt, error, this.now());
-    else if (error.code === 'TOO_OLD') this.#restartWithNewId(call, new FulcrumError(error));
-    else this.#retryOrFail(call, new FulcrumError(error), recordRefusal(call, error, isCutOff));
+      return this.#reject(call, toAnswerError(reply, call.failedKey(reply), call.expectsAbsent));
+    }
+    // A call that got TOO_OLD was waiting for this late reply, which may allow it to restart.
+    if (call.phase === 'backingOff' && call.failure?.code === 'TOO_OLD')
+      return this.#restartWithNewId(call, call.failure);
+    // An attempt that timed out has been handled already, and a pending one may still succeed.
+    if (!wasInFlight || hasPendingAttempt(call)) return;
+    if (isRateLimit(error)) return this.pacing.retry(attempt, error, this.now());
+    if (error.code === 'TOO_OLD') return this.#restartWithNewId(call, new FulcrumError(error));
+    this.#retryOrFail(call, new FulcrumError(error), recordRefusal(call, error, isCutOff));
   }
 
   /**
@@ -259,7 +265,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   #pause(call: Call, failure: FulcrumError, untilMs: number): void {
-    call.phase = 'pausing';
+    call.phase = 'backingOff';
     call.failure = failure;
     this.#deadlines.schedule(call, untilMs);
   }
@@ -272,26 +278,39 @@ export class Engine implements AttemptSink, AdmissionHandler {
   #retryOrFail(call: Call, failure: FulcrumError, why: FailureReason = 'refused'): void {
     const pauseMs = this.#retries.next(call, failure, why, this.now(), this.#admission.inFlight);
     if (pauseMs === undefined) return this.#reject(call, failures.outcomeOf(call, failure));
-    if (!call.awaitsRetryBudget && why !== 'nobody') this.#observers.retried(this.events, call, failure, pauseMs);
+    if (!call.awaitsRetryBudget && why !== 'noNode') this.#observers.retried(this.events, call, failure, pauseMs);
     if (pauseMs === 0) return this.#attempt(call);
     this.#pause(call, failure, this.now() + pauseMs);
   }
 
-  #expired(entry: Call | Straggler): void {
-    if (entry instanceof Straggler) {
-      this.#stragglers.drop(entry);
-      this.#report(entry.attempt, 'failed');
-      entry.attempt.channel.forget(entry.attempt);
-    } else if (entry.phase === 'paced') this.pacing.expire(entry);
-    else if (entry.phase === 'inLine' && this.pacing.extendIfPaced(entry)) this.wait(entry);
-    else if (entry.phase === 'inLine') this.rejectUnsent(entry, failures.outOfTime(entry));
-    else if (entry.phase === 'asked') this.#overdue(entry);
-    else if (entry.phase !== 'pausing') return;
-    else if (this.#retries.isDue(entry, this.now())) this.#attempt(entry);
-    else this.#retryOrFail(entry, entry.failure!, 'owed');
+  #stragglerTimedOut(straggler: Straggler): void {
+    this.#stragglers.drop(straggler);
+    this.#report(straggler.attempt, 'failed');
+    straggler.attempt.channel.forget(straggler.attempt);
   }
 
-  /** Handles a call's timer, which fires for an attempt timeout, the call's deadline, or a hedge. */
+  /** A call has one timer, whose meaning depends on the call's phase. */
+  #timerFired(call: Call): void {
+    switch (call.phase) {
+      case 'queued':
+        if (this.pacing.extendIfPaced(call)) return this.wait(call);
+        return this.rejectUnsent(call, failures.outOfTime(call));
+      case 'paced':
+        return this.pacing.expire(call);
+      case 'inFlight':
+        return this.#overdue(call);
+      case 'backingOff':
+        if (this.#retries.isDue(call, this.now())) return this.#attempt(call);
+        return this.#retryOrFail(call, call.failure!, 'awaitingBudget');
+      case 'new':
+      case 'throttled':
+      case 'shed':
+      case 'ended':
+        return;
+    }
+  }
+
+  /** Handles the timer of a call in flight, which fires for an attempt timeout, the call's deadline, or a hedge. */
   #overdue(call: Call): void {
     const now = this.now();
     if (this.transfers.keepWaiting(call, now)) return this.#deadlines.schedule(call, now + PIPE_BEAT_MS);
@@ -304,7 +323,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     }
     const failure = (): FulcrumError => failures.unanswered(call, late.channel.name, now - late.sentMs);
     if (now >= call.deadlineMs) return this.#reject(call, failures.outcomeOf(call, failure()));
-    if (!hasPendingAttempt(call)) return this.#retryOrFail(call, failure(), 'late');
+    if (!hasPendingAttempt(call)) return this.#retryOrFail(call, failure(), 'timedOut');
     this.#hedge(call, now);
     this.#scheduleTimer(call);
   }
@@ -330,12 +349,21 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   #aborted(call: Call, reason: unknown): void {
-    if (call.phase === 'ended' || call.phase === 'refused') return;
-    const error = failures.aborted(call, reason);
-    if (call.phase === 'new' || call.phase === 'inLine' || call.phase === 'throttled') this.rejectUnsent(call, error);
-    else {
-      for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#report(attempt, 'nothing');
-      this.#reject(call, error);
+    switch (call.phase) {
+      case 'new':
+      case 'throttled':
+      case 'queued':
+        return this.rejectUnsent(call, failures.aborted(call, reason));
+      case 'paced':
+      case 'inFlight':
+      case 'backingOff': {
+        const error = failures.aborted(call, reason);
+        for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#report(attempt, 'nothing');
+        return this.#reject(call, error);
+      }
+      case 'shed':
+      case 'ended':
+        return;
     }
   }
 
@@ -406,6 +434,6 @@ function beginAttempt(
   attempt.lease = permit;
   channel.load.started();
   call.last = attempt;
-  call.phase = 'asked';
+  call.phase = 'inFlight';
   return attempt;
 }

@@ -7,16 +7,23 @@ import { pauseBefore } from '../failures.js';
 import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resilience/retry-budget.js';
 
 /**
- * Why an attempt failed. `refused` and `nobody` are retried after a delay, the others immediately.
+ * Why an attempt failed. `refused` and `noNode` are retried after a delay, the others immediately.
  * - `refused`: the node returned an error.
  * - `cutOff`: the node could not reach a majority.
- * - `elsewhere`: the connection was lost after the attempt was sent.
- * - `late`: the attempt timed out.
+ * - `connectionLost`: the connection was lost after the attempt was sent.
+ * - `timedOut`: the attempt timed out.
  * - `unsent`: the connection was lost before the attempt was sent, or went stale during a pause of this process.
- * - `nobody`: no node was available.
- * - `owed`: the call has been waiting for the retry budget.
+ * - `noNode`: no node was available.
+ * - `awaitingBudget`: the call has been waiting for the retry budget.
  */
-export type FailureReason = 'refused' | 'cutOff' | 'elsewhere' | 'late' | 'unsent' | 'nobody' | 'owed';
+export type FailureReason =
+  | 'refused'
+  | 'cutOff'
+  | 'connectionLost'
+  | 'timedOut'
+  | 'unsent'
+  | 'noNode'
+  | 'awaitingBudget';
 
 /**
  * The least remaining time for which a retry is sent. A later retry would probably time out in flight, leaving a
@@ -50,7 +57,7 @@ export class Retries {
     call.awaitsRetryBudget = !isWithinBudget;
     call.mayWaitForBudget &&= isWithinBudget;
     if (isWithinBudget && isImmediate(why)) return 0;
-    const pauseMs = why === 'nobody' ? NODE_POLL_MS : this.#pauseMs(call, failure);
+    const pauseMs = why === 'noNode' ? NODE_POLL_MS : this.#pauseMs(call, failure);
     if (pauseMs + RETRY_MIN_TIME_MS > leftMs) return undefined;
     return pauseMs;
   }
@@ -98,7 +105,7 @@ export function recordRefusal(call: Call, { reason }: ErrorDetails, isCutOff: bo
   const isStopping = reason === 'stopping' && call.target === null;
   if (isStopping) call.tries -= 1;
   if (isCutOff) return 'cutOff';
-  return isStopping ? 'nobody' : 'refused';
+  return isStopping ? 'noNode' : 'refused';
 }
 
 function neededMs({ unresolved, commitReserveMs }: Call, { code }: FulcrumError): number {
@@ -106,12 +113,12 @@ function neededMs({ unresolved, commitReserveMs }: Call, { code }: FulcrumError)
 }
 
 function causeOf(why: FailureReason, waits: boolean): RetryCause {
-  if (why === 'late') return 'timeout';
-  return why === 'owed' && waits ? 'waiting' : 'failure';
+  if (why === 'timedOut') return 'timeout';
+  return why === 'awaitingBudget' && waits ? 'waiting' : 'failure';
 }
 
 function isImmediate(why: FailureReason): boolean {
-  return why !== 'refused' && why !== 'nobody';
+  return why !== 'refused' && why !== 'noNode';
 }
 
 /**
@@ -121,7 +128,7 @@ function isImmediate(why: FailureReason): boolean {
  * Lease renewals and outcome lookups are exempt, so that the application's failures cannot use up their retries.
  */
 function isFree({ tries, traffic }: Call, why: FailureReason): boolean {
-  if (why !== 'owed' && (traffic === 'lease' || traffic === 'outcome')) return true;
-  if (why === 'elsewhere') return tries === 1;
-  return why === 'unsent' || why === 'nobody' || why === 'cutOff';
+  if (why !== 'awaitingBudget' && (traffic === 'lease' || traffic === 'outcome')) return true;
+  if (why === 'connectionLost') return tries === 1;
+  return why === 'unsent' || why === 'noNode' || why === 'cutOff';
 }

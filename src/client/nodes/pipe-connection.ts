@@ -303,5 +303,5 @@ export class PipeConnection implements PipeEvents {
 }
 
 function isWanted({ call }: CallAttempt): boolean {
-  return call.phase === 'asked';
+  return call.phase === 'inFlight';
 }
