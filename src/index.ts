@@ -16,7 +16,7 @@ import { systemRandom } from './adapters/system/system-random.js';
 import { warnOnce } from './adapters/system/process-warnings.js';
 import { hmacCursorSeal } from './adapters/system/cursor-signing.js';
 import { MsgpackValueCodec, VALUE_CODEC, type CodecOption } from './adapters/wire/value-codec.js';
-import { Admin } from './client/admin.js';
+import { Admin } from './client/admin/admin.js';
 import { captureOptions, snapshot } from './client/calls/copy-arguments.js';
 import { Client, type ClientDeps } from './client/client.js';
 import { CLIENT, type ClientOptions } from './client/calls/options.js';
@@ -163,14 +163,19 @@ export interface ConnectOptions extends ClientOptions {
 /** The options of {@link connectAdmin} and {@link watchCluster}. */
 export type AdminConnectOptions = Pick<ConnectOptions, 'nodes' | 'cluster' | 'tls' | 'token'>;
 
-export type { ChangeMembersOptions, ChangePolicyOptions, ConflictLedger, ConflictsOptions } from './client/admin.js';
-export type { Member, Members, MemberState, NodeStatus } from './client/members.js';
+export type {
+  ChangeMembersOptions,
+  ChangePolicyOptions,
+  ConflictLedger,
+  ConflictsOptions,
+} from './client/admin/admin.js';
+export type { Member, Members, MemberState, NodeStatus } from './client/admin/members.js';
 export type { MemberAddress, MemberChange } from './core/members/rebalance-plan.js';
 export type { Membership } from './core/placement/ring.js';
 export type { ZoneStatus } from './core/members/zone-survival.js';
 export type { Zones } from './core/placement/zones.js';
 export type { Grants } from './core/access/permissions.js';
-export type { NodeScrub, ScrubOptions } from './client/scrub.js';
+export type { NodeScrub, ScrubOptions } from './client/admin/scrub.js';
 export type { DamageStats, ScrubStats, ScrubStep } from './core/live/damage-stats.js';
 export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport } from './ports/admin.js';
 

@@ -5,8 +5,8 @@ import type { Client } from '../../src/client/client.js';
 import { checkConvergence, type ReplicaDump, type ReplicaRecord } from '../checkers/convergence.js';
 import type { HistoryEvent } from '../history.js';
 import { HistoryWriter, historyTimeMs, labelOf } from '../history-writer.js';
-import { latestReport } from '../../src/client/members.js';
-import type { Admin } from '../../src/client/admin.js';
+import { latestReport } from '../../src/client/admin/members.js';
+import type { Admin } from '../../src/client/admin/admin.js';
 
 interface ReplicaReader {
   /** One client pinned to each node, by node id. */

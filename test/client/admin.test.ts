@@ -1,5 +1,5 @@
 import test from 'ava';
-import { mergedConflicts, type Admin } from '../../src/client/admin.js';
+import { mergedConflicts, type Admin } from '../../src/client/admin/admin.js';
 import { FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import type { ReportedConflict } from '../../src/ports/admin.js';
 import { cluster, FEWER, gone, late, NODES, unsure } from './fake-admin.js';

@@ -1,5 +1,5 @@
 /** An admin client that is connected to three fake nodes. */
-import { Admin } from '../../src/client/admin.js';
+import { Admin } from '../../src/client/admin/admin.js';
 import { FulcrumError } from '../../src/core/errors.js';
 import type { ScrubStep } from '../../src/core/live/damage-stats.js';
 import type { AdminCalls, ConflictPage, NodeReport, PolicyStep, ReportedConflict } from '../../src/ports/admin.js';

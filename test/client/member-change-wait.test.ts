@@ -1,5 +1,5 @@
 import test from 'ava';
-import { describeWait } from '../../src/client/member-change-wait.js';
+import { describeWait } from '../../src/client/admin/member-change-wait.js';
 import { withInitialPlacement } from '../../src/core/members/placement-steps.js';
 
 const ZONES = { n1: 'a', n2: 'b', n3: 'c', n4: 'a', n5: 'b', n6: 'c' };

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { checkAcceptLossSupported, type Member, type Members } from '../../src/client/members.js';
+import { checkAcceptLossSupported, type Member, type Members } from '../../src/client/admin/members.js';
 
 const DOWN = 0;
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Admin } from '../../src/client/admin.js';
+import { Admin } from '../../src/client/admin/admin.js';
 import type { Policy } from '../../src/core/policy.js';
 import type { AdminCalls, NodeReport, PolicyStep } from '../../src/ports/admin.js';
 import { TestCluster } from '../node/test-cluster.js';

@@ -8,7 +8,7 @@ import { CERTIFICATE_FILES } from '../../adapters/cluster-file/certificate-files
 import { readClusterFile, writeClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { readSecret, SECRET_FILE } from '../../adapters/cluster-file/cluster-secret.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
-import { latestReport } from '../../client/members.js';
+import { latestReport } from '../../client/admin/members.js';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { parseTopology, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
 import { invalidArgument, messageOf, retryableRefusal, type FulcrumError } from '../../core/errors.js';

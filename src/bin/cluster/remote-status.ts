@@ -1,5 +1,5 @@
 /** Determines the nodes' status through the Admin service, for a cluster that is known only by its addresses. */
-import { latestReport, type NodeStatus } from '../../client/members.js';
+import { latestReport, type NodeStatus } from '../../client/admin/members.js';
 import { zoneStatuses } from '../../core/members/zone-survival.js';
 import type { NodesOptions } from '../arguments.js';
 import { policyStatusFromReport } from './cluster-report.js';

@@ -2,7 +2,7 @@
 import { AdminClient } from '../../adapters/grpc/admin/admin-client.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { ServerValueCodec } from '../../adapters/wire/server-value-codec.js';
-import { Admin } from '../../client/admin.js';
+import { Admin } from '../../client/admin/admin.js';
 import type { ConflictView } from '../../console/api.js';
 import type { ConsoleNode, Operator } from '../../console/ports.js';
 import { retryableRefusal } from '../../core/errors.js';

@@ -1,5 +1,5 @@
 /** Formats the progress and the result of `fulcrum scrub`. */
-import type { NodeScrub } from '../../client/scrub.js';
+import type { NodeScrub } from '../../client/admin/scrub.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { FULL_RECOVERY_ADVICE, NO_SCRUB_COUNTS, type ScrubCounts } from '../../core/live/damage-stats.js';
 import type { Style } from './output.js';

@@ -14,7 +14,7 @@ import { readDamageMarker } from '../../../src/adapters/disk/data-folder.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { usersSaver } from '../../../src/bin/node-process/node-users.js';
 import { RestoredNode } from '../../../src/bin/restoring/restored-node.js';
-import { runMemberChange, type ChangingCluster } from '../../../src/client/member-change.js';
+import { runMemberChange, type ChangingCluster } from '../../../src/client/admin/member-change.js';
 import { until } from '../../until.js';
 import { Authority } from '../edge/certificates.js';
 

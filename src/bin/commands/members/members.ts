@@ -7,7 +7,7 @@ import { example, perform } from '../../program.js';
 import type { Output, Style } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
 import { zoneLines } from '../../terminal/zone-lines.js';
-import { latestReport } from '../../../client/members.js';
+import { latestReport } from '../../../client/admin/members.js';
 
 interface MembersOptions extends NodesOptions {
   /** Comma-separated IDs of the nodes whose data is declared lost, or `true` to only preview the loss. */

@@ -1,6 +1,6 @@
 /** `fulcrum transactions`: shows whether the cluster accepts transactions, or enables them after an upgrade. */
 import type { Command } from 'commander';
-import { checkTransactionsSupported } from '../../../client/members.js';
+import { checkTransactionsSupported } from '../../../client/admin/members.js';
 import { addNodes, type NodesOptions } from '../../arguments.js';
 import { TRANSACTION_LINES, transactionStatusOf } from '../../cluster/transaction-status.js';
 import { withAdmin } from '../../cluster/with-connection.js';

@@ -1,14 +1,14 @@
 /** Combines the status reports of all nodes into one view of the cluster's membership. */
-import type { Layout, LayoutChange } from '../core/members/rebalance-plan.js';
-import { Ring, type Membership } from '../core/placement/ring.js';
-import { workLeft } from '../core/members/rebalance-progress.js';
-import type { MemberReport, NodeReport } from '../ports/admin.js';
-import type { NodeAddress } from '../ports/pipe.js';
-import type { FulcrumError } from '../core/errors.js';
-import { invalidArgument, retryableRefusal } from '../core/errors.js';
-import { supportsFeature, WIRE_VERSION_MIN } from '../core/wire-version.js';
-import { zoneStatuses, type ZoneStatus } from '../core/members/zone-survival.js';
-import { zoneOf } from '../core/placement/zones.js';
+import type { Layout, LayoutChange } from '../../core/members/rebalance-plan.js';
+import { Ring, type Membership } from '../../core/placement/ring.js';
+import { workLeft } from '../../core/members/rebalance-progress.js';
+import type { MemberReport, NodeReport } from '../../ports/admin.js';
+import type { NodeAddress } from '../../ports/pipe.js';
+import type { FulcrumError } from '../../core/errors.js';
+import { invalidArgument, retryableRefusal } from '../../core/errors.js';
+import { supportsFeature, WIRE_VERSION_MIN } from '../../core/wire-version.js';
+import { zoneStatuses, type ZoneStatus } from '../../core/members/zone-survival.js';
+import { zoneOf } from '../../core/placement/zones.js';
 
 /** One node's status report, or the error from requesting it. */
 export interface NodeStatus extends NodeAddress {

@@ -1,9 +1,9 @@
 /** Scrubs several nodes at the same time. */
-import { invalidArgument, type FulcrumError } from '../core/errors.js';
-import type { ScrubStep } from '../core/live/damage-stats.js';
-import { checkOptions, type OptionNames } from '../core/options/option-names.js';
-import type { AdminCalls } from '../ports/admin.js';
-import type { NodeAddress } from '../ports/pipe.js';
+import { invalidArgument, type FulcrumError } from '../../core/errors.js';
+import type { ScrubStep } from '../../core/live/damage-stats.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
+import type { AdminCalls } from '../../ports/admin.js';
+import type { NodeAddress } from '../../ports/pipe.js';
 
 /** A node reports twice a second, so this much silence means that it hangs or is cut off. */
 const SILENCE_MAX_MS = 30_000;

@@ -1,8 +1,8 @@
 /** Sends a policy change to every side of a partition. A node passes a change on only to the peers that it reaches. */
-import { FulcrumError } from '../core/errors.js';
-import type { Policy } from '../core/policy.js';
-import type { AdminCalls, NodeReport, PolicyStep } from '../ports/admin.js';
-import type { Clock } from '../ports/clock.js';
+import { FulcrumError } from '../../core/errors.js';
+import type { Policy } from '../../core/policy.js';
+import type { AdminCalls, NodeReport, PolicyStep } from '../../ports/admin.js';
+import type { Clock } from '../../ports/clock.js';
 import type { NodeStatus } from './members.js';
 
 /** A further side only has to announce the policy, so it need not get the time that a repair of all keys can take. */

@@ -1,12 +1,12 @@
 /** Requests a membership change (join, decommission, replication factor or zones) and waits for the rebalance. */
-import { causeOnly } from '../core/requests/nested-failure.js';
-import { FulcrumError, type ErrorCode } from '../core/errors.js';
-import type { LayoutChange } from '../core/members/rebalance-plan.js';
-import type { MemberReport } from '../ports/admin.js';
-import type { Clock } from '../ports/clock.js';
+import { causeOnly } from '../../core/requests/nested-failure.js';
+import { FulcrumError, type ErrorCode } from '../../core/errors.js';
+import type { LayoutChange } from '../../core/members/rebalance-plan.js';
+import type { MemberReport } from '../../ports/admin.js';
+import type { Clock } from '../../ports/clock.js';
 import { checkZonesSupported, latestReport, type Members, type NodeStatus } from './members.js';
 import { describeWait } from './member-change-wait.js';
-import { sameZones } from '../core/placement/zones.js';
+import { sameZones } from '../../core/placement/zones.js';
 
 /** How long the request is retried: enough for a node to restart, without hanging on a cluster that has no majority. */
 const SUBMIT_TIMEOUT_MS = 30_000;

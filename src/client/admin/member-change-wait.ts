@@ -1,8 +1,8 @@
 /** Explains what an unfinished membership change is waiting for. */
-import { REMOVAL_WAIT_MS } from '../core/defaults.js';
-import { hasMajoritiesWithout } from '../core/members/data-loss-estimate.js';
-import type { Membership } from '../core/placement/ring.js';
-import { supportsFeature } from '../core/wire-version.js';
+import { REMOVAL_WAIT_MS } from '../../core/defaults.js';
+import { hasMajoritiesWithout } from '../../core/members/data-loss-estimate.js';
+import type { Membership } from '../../core/placement/ring.js';
+import { supportsFeature } from '../../core/wire-version.js';
 import type { Member } from './members.js';
 
 export function describeWait(

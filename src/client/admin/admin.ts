@@ -1,15 +1,15 @@
 /** The admin client, for a cluster's node status, policy, membership, users and log of write conflicts. */
-import { snapshot } from './calls/copy-arguments.js';
-import { compareKeys } from '../core/scan/key-range.js';
-import { FulcrumError, isAccessDenied, retryableRefusal } from '../core/errors.js';
-import { checkOptions, type OptionNames } from '../core/options/option-names.js';
-import type { AcceptedLoss, MemberChange } from '../core/members/rebalance-plan.js';
-import type { Policy } from '../core/policy.js';
-import type { Grants } from '../core/access/permissions.js';
-import type { UserChange } from '../ports/access.js';
-import type { Clock } from '../ports/clock.js';
-import type { AdminCalls, NodeReport, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
-import type { NodeAddress } from '../ports/pipe.js';
+import { snapshot } from '../calls/copy-arguments.js';
+import { compareKeys } from '../../core/scan/key-range.js';
+import { FulcrumError, isAccessDenied, retryableRefusal } from '../../core/errors.js';
+import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
+import type { AcceptedLoss, MemberChange } from '../../core/members/rebalance-plan.js';
+import type { Policy } from '../../core/policy.js';
+import type { Grants } from '../../core/access/permissions.js';
+import type { UserChange } from '../../ports/access.js';
+import type { Clock } from '../../ports/clock.js';
+import type { AdminCalls, NodeReport, PolicyStep, ReportedConflict, UserReport } from '../../ports/admin.js';
+import type { NodeAddress } from '../../ports/pipe.js';
 import { runMemberChange, type ChangingCluster, type SeenMembers } from './member-change.js';
 import {
   checkAcceptLossSupported,
@@ -20,7 +20,7 @@ import {
   type Members,
   type NodeStatus,
 } from './members.js';
-import type { SeedNode } from './nodes/node-pool.js';
+import type { SeedNode } from '../nodes/node-pool.js';
 import { runPolicyChange } from './policy-change.js';
 import { runScrub, type NodeScrub, type ScrubOptions } from './scrub.js';
 
