@@ -95,6 +95,22 @@ import { Watches } from './watch/watches.js';
 
 const NO_OPTIONS: GetOptions = Object.freeze({});
 
+/**
+ * The names of the internal members of `Client`. Editors do not suggest a member whose name is computed from an exported
+ * constant, yet `client.listKeys()` compiles and runs as usual. `private` or `stripInternal` would break such callers.
+ */
+export const INTERNAL = {
+  withTap: 'withTap',
+  localNodeId: 'localNodeId',
+  readLocal: 'readLocal',
+  subscribeToKeys: 'subscribeToKeys',
+  listKeys: 'listKeys',
+  tapped: 'tapped',
+  own: 'own',
+  atHand: 'atHand',
+  followKeys: 'followKeys',
+} as const;
+
 export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts'> {
   /** Default: async contexts are neither restored nor left. */
   readonly contexts?: AsyncContexts;
@@ -649,7 +665,7 @@ export class Client {
    * Internal, for `recordHistory`: returns versions of `update`, `lock` and transactions that report each request
    * to `tap`. They share this client's connections and stop when it closes.
    */
-  withTap(
+  [INTERNAL.withTap](
     tap: CallTap,
   ): Pick<Client, 'update' | 'lock' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'> {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
@@ -660,12 +676,12 @@ export class Client {
   }
 
   /** Internal: the ID of the node that embeds this client, if any. */
-  get localNodeId(): string | undefined {
+  get [INTERNAL.localNodeId](): string | undefined {
     return this.#settings.localNodeId;
   }
 
   /** Internal, for the Redis endpoint: reads the local replica at ONE. Returns undefined if `get` must be used. */
-  readLocal(key: string, level?: Level): LocalReadResult | undefined {
+  [INTERNAL.readLocal](key: string, level?: Level): LocalReadResult | undefined {
     const { readLocal, codec } = this.#deps;
     if (readLocal === undefined || (level ?? this.dispatch.level(NO_OPTIONS)) !== 'ONE') return undefined;
     const reply = readLocal(key);
@@ -673,7 +689,7 @@ export class Client {
   }
 
   /** Internal, for the Redis endpoint: reports changed keys without values. Returns a function that unsubscribes. */
-  subscribeToKeys(listener: KeyListener): () => void {
+  [INTERNAL.subscribeToKeys](listener: KeyListener): () => void {
     return this.#watches.subscribeToUserKeys(listener);
   }
 
@@ -681,7 +697,7 @@ export class Client {
    * Internal, for backups: yields pages of all keys that may have a value, in byte order. Fails if a key could be
    * missed because too many nodes are unreachable.
    */
-  listKeys(options: ListKeysOptions = {}): AsyncGenerator<readonly string[], void, undefined> {
+  [INTERNAL.listKeys](options: ListKeysOptions = {}): AsyncGenerator<readonly string[], void, undefined> {
     return listKeys(
       { engine: this.#engine, clock: this.#deps.clock, codec: this.#deps.codec },
       { timeoutMs: this.#settings.timeoutMs, ...options },
@@ -689,22 +705,22 @@ export class Client {
   }
 
   /** @deprecated Internal. Use `recordHistory` from `fulcrum-kv/chaos` to record calls. */
-  tapped(tap: DeprecatedTap): Pick<Client, 'update' | 'lock'> {
+  [INTERNAL.tapped](tap: DeprecatedTap): Pick<Client, 'update' | 'lock'> {
     return this.withTap(fromDeprecatedTap(tap));
   }
 
   /** @deprecated Internal. Always undefined for a client from `connect`. */
-  get own(): string | undefined {
+  get [INTERNAL.own](): string | undefined {
     return this.localNodeId;
   }
 
   /** @deprecated Internal. Use {@link get} at level ONE. */
-  atHand(key: string, level?: Level): LocalReadResult | undefined {
+  [INTERNAL.atHand](key: string, level?: Level): LocalReadResult | undefined {
     return this.readLocal(key, level);
   }
 
   /** @deprecated Internal. Use {@link watch}. */
-  followKeys(listener: KeyListener): () => void {
+  [INTERNAL.followKeys](listener: KeyListener): () => void {
     return this.subscribeToKeys(listener);
   }
 }
