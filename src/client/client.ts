@@ -125,8 +125,6 @@ export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts'> {
   readonly readLocal?: (key: string) => ValueReply | undefined;
 }
 
-export interface Client extends KeyReader {}
-
 /**
  * A client for one cluster, created by `connect`. Share one client among all concurrent calls of a process.
  *
@@ -221,7 +219,10 @@ export class Client {
     return this.#engine.events.listen(listener);
   }
 
-  // Method syntax would declare `get` a second time; see KeyReader.
+  /** Reads a key. If the key has no value, `found` is false. See {@link KeyReader.get}. */
+  declare get: KeyReader['get'];
+
+  // Method syntax would give `get` a type of its own. KeyReader explains why it must share that of `Session.get`.
   static {
     function get(this: Client, key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult> {
       return new Promise((resolve, reject) => {
