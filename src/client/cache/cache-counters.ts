@@ -12,7 +12,7 @@ const MEANINGS = {
   fallbacks: 'served stale: cluster unavailable',
   failed: 'failed with no fallback value',
 };
-export type Lookup = keyof typeof MEANINGS;
+type Lookup = keyof typeof MEANINGS;
 const LOOKUPS = Object.keys(MEANINGS) as Lookup[];
 
 export interface CacheStats {
