@@ -113,7 +113,7 @@ function listenAt(host: string): string | undefined {
 function schemaFor(file: string): string | undefined {
   try {
     const schema = createRequire(file).resolve('fulcrum-kv/cluster.schema.json');
-    return `./${relative(dirname(file), schema).replaceAll('\\', '/')}`.replace(/^\.\/\.\.\//, '../../');
+    return `./${relative(dirname(file), schema).replaceAll('\\', '/')}`.replace(/^\.\/\.\.\//, '../');
   } catch {
     return undefined;
   }

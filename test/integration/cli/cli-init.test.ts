@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { readClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
@@ -31,6 +31,17 @@ test('init writes a cluster file, prints the next steps and never overwrites a f
   const wrong = await run('init', 'http://db1', '--file', 'other.json');
   t.is(wrong.code, 2);
   t.regex(wrong.err, /"http:\/\/db1" is not a valid host/);
+});
+
+test('init points $schema at the installed schema, also from a subfolder', async (t) => {
+  const folder = await workFolder(t);
+  const schema = 'node_modules/fulcrum-kv/cluster.schema.json';
+  await mkdir(join(folder, 'node_modules/fulcrum-kv'), { recursive: true });
+  await writeFile(join(folder, schema), '{}');
+  for (const [file, prefix] of Object.entries({ 'cluster.json': './', 'config/cluster.json': '../' })) {
+    t.is((await cliIn(folder)('init', 'db1', '--file', file)).code, 0);
+    t.like(JSON.parse(await readFile(join(folder, file), 'utf8')), { $schema: prefix + schema });
+  }
 });
 
 test('up starts a local cluster from a file written by init', async (t) => {
