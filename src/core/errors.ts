@@ -43,7 +43,7 @@ export const ERROR_CODES = [
  * | STALE_EPOCH | The policy or membership is changing. Definite. | Retry. |
  * | UNAUTHENTICATED | The token is missing or wrong. | Pass a valid token. |
  * | PERMISSION_DENIED | The user lacks the permission named in the message. Definite. | Ask an administrator. |
- * | NOT_FOUND | No cluster file exists. (A missing key is `found: false`.) | Start a cluster, or pass its nodes. |
+ * | NOT_FOUND | No cluster file exists. Only the gateway uses it for a missing key. | Start a cluster, or pass its nodes. |
  * | ABORTED | The call's `signal` was aborted. | If `definite` is false, handle it as OUTCOME_UNKNOWN. |
  */
 export type ErrorCode = (typeof ERROR_CODES)[number];

@@ -83,7 +83,7 @@ export const KEEP_EXPIRY = -1;
  * - `blind`: consensus if a majority is reachable, otherwise a degraded last-writer-wins write.
  *
  * A `blind` operation must not be committed under a ballot below its id, or a degraded copy could apply it again (rule
- * 6a). It therefore rarely takes the owner path. Rule 8 explains why it does not skip the prepare round instead.
+ * 6a). It therefore rarely takes the owner path. Rule 7 explains why it does not skip the prepare round instead.
  */
 export type Form = 'consensus' | 'blind' | 'lww';
 
